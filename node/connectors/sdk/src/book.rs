@@ -1,27 +1,27 @@
-//! The book a connector keeps: which messages it works on, under which token, and which verdicts are still to be
-//! sent. Pure; it outlives streams, so that a connector that attaches again settles what it has.
+//! A connector's bookkeeping: the messages in progress, their delivery tokens and the verdicts not yet sent.
+//! It does no I/O and outlives streams, so a connector can settle its messages after reattaching.
 //!
 //! Invariants:
-//! - a message is worked on under one token, its newest; a verdict under an older one is dropped;
-//! - jobs are at most [`Book::workers`]; verdicts that wait are at most those of the jobs there were;
-//! - one settling call is under way at a time; if its outcome is unknown, it is sent again under the same request id.
+//! - A message is processed only under its newest token; a verdict under an older one is dropped.
+//! - At most [`Book::workers`] jobs run, and pending verdicts come only from jobs that have run.
+//! - At most one settle call is in flight. If its outcome is unknown, it is resent with the same request id.
 
 use crate::message::{BODY_BYTES_MAX, Verdict};
 use okno_client::v1;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// Verdicts of one call.
+/// Limit on the verdicts in one settle call.
 const ITEMS_MAX: usize = 64;
-/// Bytes of bodies of one call.
+/// Limit on the total body bytes in one settle call.
 const CALL_BYTES_MAX: usize = 3 * BODY_BYTES_MAX;
-/// Times a verdict is sent again after the channel had no room for it in a commit.
+/// How often a verdict is resent after it did not fit into the channel's commit.
 const AGAIN_MAX: u32 = 16;
 
-/// A job under way. `J` is what the shell needs to know of it.
+/// A message being processed. `J` is the caller's handle for the running task.
 #[derive(Debug)]
 pub struct Job<J> {
     pub token: String,
-    /// Acknowledged, as far as this connector knows.
+    /// True once an acknowledgement of the delivery has been sent.
     pub heard: bool,
     /// Reports of progress so far.
     pub reports: u32,
@@ -32,36 +32,37 @@ pub struct Job<J> {
 struct Unsaid {
     verdict: v1::Verdict,
     bytes: usize,
-    /// It ends the job, so that its worker is free.
+    /// True for a final verdict, which frees its worker; false for a progress report.
     ends: bool,
     said: u32,
 }
 
 impl Unsaid {
-    /// It frees a worker, and no message was asked for in return yet; a verdict that is sent again has asked already.
+    /// Returns true if sending this verdict should request a new message: it frees a worker and is not a
+    /// resend.
     const fn asks(&self) -> bool {
         self.ends && self.said == 0
     }
 }
 
-/// See the module.
+/// The jobs and unsettled verdicts of one connector.
 #[derive(Debug)]
 pub struct Book<J> {
     pub workers: usize,
     jobs: BTreeMap<String, Job<J>>,
     unsaid: VecDeque<Unsaid>,
-    /// The call whose outcome is not known, with its verdicts.
+    /// The settle call in flight, with its verdicts.
     under_way: Option<(v1::SettleMessagesRequest, Vec<Unsaid>)>,
 }
 
 /// What to do about a delivery.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Taken<J> {
-    /// Work on it; the job before it, of an older token, is to be stopped.
+    /// Start a job, first stopping the one in `stop`, which runs under an older token.
     Begin { stop: Option<J> },
     /// It is worked on already, under the same token.
     Known,
-    /// There is no worker for it: more came than credit was given.
+    /// No worker is free, because more messages arrived than credit was given for.
     NoRoom,
 }
 
@@ -79,7 +80,8 @@ impl<J> Book<J> {
         self.jobs.iter_mut()
     }
 
-    /// Deliveries it holds as far as it knows: worked on, or with a verdict not answered yet.
+    /// Returns the deliveries that this connector holds: those in progress and those with an unconfirmed
+    /// verdict.
     pub fn held(&self) -> Vec<v1::DeliveryName> {
         let jobs = self.jobs.iter().map(|(id, job)| (id, &job.token));
         let said = self.under_way.iter().flat_map(|(_, said)| said).chain(&self.unsaid);
@@ -98,7 +100,8 @@ impl<J> Book<J> {
         !self.unsaid.is_empty()
     }
 
-    /// Messages that are asked for in return for unsent or unanswered verdicts: their workers are taken.
+    /// Returns the number of messages requested by unsent or unconfirmed verdicts. Their workers are already
+    /// reserved.
     pub fn asked_for(&self) -> usize {
         let under_way = self.under_way.as_ref().map_or(0, |(request, _)| request.take_messages);
         let waiting = self.unsaid.iter().filter(|unsaid| unsaid.asks()).count();
@@ -109,7 +112,7 @@ impl<J> Book<J> {
         self.under_way.is_some()
     }
 
-    /// A delivery has come.
+    /// Registers an arriving delivery and returns what to do with it.
     pub fn take(&mut self, id: &str, token: &str) -> Taken<J> {
         if self.jobs.get(id).is_some_and(|job| job.token == token) {
             return Taken::Known;
@@ -123,12 +126,12 @@ impl<J> Book<J> {
         Taken::Begin { stop: before }
     }
 
-    /// Its job has begun.
+    /// Records that a delivery's job has started.
     pub fn began(&mut self, id: String, token: String, task: J) {
         self.jobs.insert(id, Job { token, heard: false, reports: 0, task });
     }
 
-    /// A handler has returned its verdict; false: the message is no longer its own.
+    /// Queues a handler's verdict. Returns false if the job no longer holds the message under this token.
     pub fn finished(&mut self, id: &str, token: &str, verdict: Verdict) -> bool {
         if self.jobs.get(id).is_none_or(|job| job.token != token) {
             return false;
@@ -139,7 +142,7 @@ impl<J> Book<J> {
         true
     }
 
-    /// A report that lets the work time begin anew; left out when the message is no longer ours.
+    /// Queues a progress report, which renews the work lease. Does nothing if the message is no longer held.
     pub fn report(&mut self, id: &str, text: String) {
         let Some(job) = self.jobs.get_mut(id) else { return };
         job.reports += 1;
@@ -153,7 +156,7 @@ impl<J> Book<J> {
         self.unsaid.push_back(Unsaid { verdict, bytes: bytes.min(BODY_BYTES_MAX), ends, said: 0 });
     }
 
-    /// The delivery does not count any more: its job is to be stopped and its verdict dropped.
+    /// Drops an invalidated delivery and its pending verdicts. Returns its job, which the caller must stop.
     pub fn lost(&mut self, id: &str, token: &str) -> Option<J> {
         let ours = |unsaid: &Unsaid| unsaid.verdict.message_id == id && unsaid.verdict.token == token;
         self.unsaid.retain(|unsaid| !ours(unsaid));
@@ -163,8 +166,8 @@ impl<J> Book<J> {
         None
     }
 
-    /// The next call, if there are verdicts to send and none is under way: as many as fit, and a request for as many
-    /// messages as they free workers (none while the connector ends).
+    /// Builds the next settle call, if verdicts are pending and no call is in flight. It has as many verdicts
+    /// as fit and, if `take` is set, requests one message for each worker that they free.
     pub fn settle(
         &mut self,
         frame: v1::SettleMessagesRequest,
@@ -193,7 +196,7 @@ impl<J> Book<J> {
         Some(request)
     }
 
-    /// The call with an unknown outcome, to be sent again: the same id, a larger attempt.
+    /// Returns the in-flight call for resending, with the same request id and the next attempt number.
     pub fn settle_again(&mut self) -> Option<v1::SettleMessagesRequest> {
         let (request, _) = self.under_way.as_mut()?;
         let meta = request.meta.get_or_insert_default();
@@ -201,14 +204,15 @@ impl<J> Book<J> {
         Some(request.clone())
     }
 
-    /// The call ended; for each verdict its reason, empty where it counts. Names those that no longer do.
+    /// Processes the results of the in-flight call. Returns the message id and reason of each verdict that
+    /// was refused.
     pub fn settled(&mut self, results: &[v1::VerdictResult]) -> Vec<(String, String)> {
         let Some((_, said)) = self.under_way.take() else { return Vec::new() };
         let mut refused = Vec::new();
         for (mut one, result) in said.into_iter().zip(results).rev() {
             match result.reason.as_str() {
                 "" => {}
-                // The commit was full: the same again.
+                // The commit was full, so resend the verdict.
                 "CALL_FULL" if one.said < AGAIN_MAX => {
                     one.said += 1;
                     self.unsaid.push_front(one);
@@ -219,7 +223,8 @@ impl<J> Book<J> {
         refused
     }
 
-    /// The call was refused as a whole: its verdicts are dropped, because they would be refused again.
+    /// Drops the verdicts of a call that was refused as a whole, because they would be refused again. Returns
+    /// their number.
     pub fn refused(&mut self) -> usize {
         self.under_way.take().map_or(0, |(_, said)| said.len())
     }

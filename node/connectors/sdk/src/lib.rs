@@ -1,17 +1,15 @@
-//! The connector SDK: what a program that works for a channel is built on (R-I4, `docs/client-developer/channels.md`), and the connectors
-//! built on it.
+//! The connector SDK (R-I4, `docs/client-developer/channels.md`) and the connectors built on it. A connector
+//! is a program that delivers a channel's messages to an external system.
 //!
-//! A connector is a [`Handler`]: it gets one message and says what came of it. Everything else is [`run`]'s: attaching with
-//! back-off over all endpoints, heartbeats, as much credit as workers are free, acknowledgement on receipt, reports of progress
-//! while a handler works, verdicts gathered into few calls, tokens, and a graceful end.
+//! A connector implements [`Handler`], which takes one message and returns a [`Verdict`], the result of
+//! processing it. [`run`] does everything else: attaching with backoff across all endpoints, heartbeats,
+//! credit for free workers, acknowledgements, progress reports, batching of verdicts, delivery tokens and
+//! graceful shutdown.
 //!
-//! - [`message`] what a handler gets and says · [`runner`] the life of a connector · `session` one stream of it
-//! - [`book`] what is worked on and what is to be said, pure · [`https`] the connector to HTTPS services
-//! - [`notes`] for outside systems that answer later
-//! - [`notify`] the connectors for mail and text messages · [`phone`] what runs beside a telephone exchange
-//! - [`program`] what their programs and files share
+//! The crate includes connectors for HTTPS services ([`https`]), e-mail and SMS ([`notify`]) and Asterisk
+//! ([`phone`]). [`notes`] supports external systems that answer asynchronously.
 //!
-//! Delivery is at least once: [`Message::id`] is the idempotency key to give to the outside system.
+//! Delivery is at least once, so pass [`Message::id`] to the external system as an idempotency key.
 
 pub mod book;
 pub mod https;

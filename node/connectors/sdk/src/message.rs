@@ -1,4 +1,4 @@
-//! What a handler gets and what it says.
+//! The handler interface: the message that a connector receives and the verdict that it returns.
 
 use bytes::Bytes;
 use okno_client::v1;
@@ -6,29 +6,29 @@ use std::{future::Future, time::Duration};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-/// Bytes of one body (the channel's bound).
+/// The channel's size limit for one body, in bytes.
 pub const BODY_BYTES_MAX: usize = 64 * 1024;
-/// Characters of a reason or a summary.
+/// Maximum length of a reason or summary, in characters.
 pub const TEXT_MAX: usize = 2_000;
-/// Characters of a report of progress.
+/// Maximum length of a progress report, in characters.
 pub const PROGRESS_TEXT_MAX: usize = 300;
 
 /// A message to be worked on.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Message {
-    /// The idempotency key: the same each time the message is handed out.
+    /// The idempotency key, which is the same in every delivery of the message.
     pub id: String,
-    /// What is asked, in a word of the module.
+    /// The kind of request, as named in the channel's module.
     pub kind: String,
     pub key: String,
     pub subject: String,
     /// The bytes to send, as the case gave them.
     pub body: Bytes,
     pub case: String,
-    /// From 1; above 1 the outside system may have had it before.
+    /// The delivery number, starting at 1. Above 1, the external system may have received the message before.
     pub delivery: u32,
     pub failed_attempts: u32,
-    /// What was asked of other channels on its account ([`Verdict::Ask`]), answered by now.
+    /// The answers to the requests that were made to other channels for this message ([`Verdict::Ask`]).
     pub answers: Vec<v1::SubAnswer>,
 }
 
@@ -48,21 +48,22 @@ impl Message {
     }
 }
 
-/// What came of a message.
+/// The result of processing a message.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Verdict {
-    /// Done; the answer byte for byte as it came.
+    /// Success. `body` is the external system's answer, byte for byte.
     Complete { summary: String, body: Option<Bytes> },
-    /// Not now: the channel tries again after its back-off, and not before `retry_after`. What the other side said all the
-    /// same goes into `body`, and is kept.
+    /// A temporary failure. The channel retries after its backoff, and not before `retry_after`. Any response
+    /// in `body` is stored.
     Fail { reason: String, retry_after: Option<Duration>, body: Option<Bytes> },
-    /// Never: whoever asked is told.
+    /// A permanent failure, which is reported to the requester.
     Reject { reason: String, body: Option<Bytes> },
-    /// Other channels first; the message comes again with their answers.
+    /// Sends requests to other channels first; the message is redelivered with their answers.
     Ask(Vec<v1::OtherRequest>),
-    /// It was sent under the outside id that was noted ([`crate::notes`]); the answer comes later.
+    /// The message was sent under the external id recorded through [`crate::notes`]; the answer will arrive
+    /// later.
     Await,
-    /// Not now, however often; or, with `dead`, not before a person has looked.
+    /// Retries later, with no limit on attempts. With `dead`, the message waits for an operator instead.
     Postpone(v1::PostponeMessage),
 }
 
@@ -79,7 +80,7 @@ impl Verdict {
         Self::Reject { reason: reason.into(), body: None }
     }
 
-    /// Bytes of its bodies.
+    /// Returns the total size of the verdict's bodies.
     pub(crate) fn bytes(&self) -> usize {
         match self {
             Self::Complete { body, .. } | Self::Reject { body, .. } | Self::Fail { body, .. } => {
@@ -91,8 +92,8 @@ impl Verdict {
         }
     }
 
-    /// As it is said; what the channel would refuse is said as a failure that names the reason, so that the message ends in
-    /// front of a person rather than nowhere.
+    /// Converts the verdict to its wire form. A verdict that the channel would refuse becomes a failure with
+    /// the reason, so that the message eventually reaches an operator.
     pub(crate) fn said(self) -> v1::verdict::Said {
         use v1::verdict::Said;
         if self.bytes() > BODY_BYTES_MAX {
@@ -128,7 +129,8 @@ impl Verdict {
     }
 }
 
-/// A text as the channel takes it: so long, and without control characters, for one of them would undo the whole verdict.
+/// Truncates a text to `most` characters and replaces control characters, which would make the channel refuse
+/// the whole verdict.
 pub fn cut(mut text: String, most: usize) -> String {
     let is_bad = |letter: char| letter.is_ascii_control() && !matches!(letter, '\n' | '\r' | '\t');
     if text.contains(is_bad) {
@@ -140,24 +142,24 @@ pub fn cut(mut text: String, most: usize) -> String {
     text
 }
 
-/// Ends a line although it is no control character.
+/// Returns true for the Unicode line and paragraph separators, which are not control characters.
 fn is_break(letter: char) -> bool {
     matches!(letter, '\u{2028}' | '\u{2029}')
 }
 
-/// What a handler has besides the message.
+/// The context in which a handler processes a delivery.
 #[derive(Debug, Clone)]
 pub struct Work {
     pub(crate) progress: mpsc::Sender<String>,
     pub(crate) cancelled: CancellationToken,
-    /// Of the delivery: notes and reads of attachments name it.
+    /// The delivery's token, needed for notes and for reading attachments.
     pub token: String,
-    /// If the message may have left before: under which outside id, and in which bytes.
+    /// The external id and stored bytes of an earlier send, if the message may have been sent before.
     pub left: Option<(String, v1::BodyReference)>,
 }
 
 impl Work {
-    /// Of nobody: for tests of handlers.
+    /// Creates a context that belongs to no delivery, for testing handlers.
     pub fn detached() -> Self {
         Self {
             progress: mpsc::channel(1).0,
@@ -167,18 +169,20 @@ impl Work {
         }
     }
 
-    /// Tells whoever asked how it gets on. The channel takes 32 reports a message; one that finds no room is left out.
+    /// Reports progress to the requester. The channel accepts 32 reports per message; a report that does not
+    /// fit is dropped.
     pub fn progress(&self, text: impl Into<String>) {
         let _full = self.progress.try_send(cut(text.into(), PROGRESS_TEXT_MAX));
     }
 
-    /// The message is this handler's no longer, or the connector ends: what it would say counts for nothing.
+    /// Completes when the delivery is lost or the connector shuts down. A verdict would then be ignored.
     pub async fn cancelled(&self) {
         self.cancelled.cancelled().await;
     }
 }
 
-/// What a connector is: one message in, one verdict out. Dropped when the message is no longer its own.
+/// A connector's logic: it takes one message and returns one verdict. The future is dropped if the delivery
+/// is lost.
 pub trait Handler: Send + Sync + 'static {
     fn handle(&self, message: Message, work: Work) -> impl Future<Output = Verdict> + Send;
 }

@@ -1,4 +1,5 @@
-//! Notes to a channel (`Connectors.NoteMessages`), from many tasks in few calls: whatever waits goes into the next one.
+//! Batches notes to a channel (`Connectors.NoteMessages`) from many tasks. A note is a durable record about
+//! an exchange with an asynchronous external system, such as "sent under this id" or "this answer arrived".
 
 use crate::message::BODY_BYTES_MAX;
 use okno_client::{
@@ -8,13 +9,13 @@ use okno_client::{
 use std::collections::VecDeque;
 use tokio::sync::{mpsc, oneshot};
 
-/// Notes of one call, and bytes of their bodies.
+/// Limit on the notes in one call. `CALL_BYTES_MAX` limits the total size of their bodies.
 const ITEMS_MAX: usize = 64;
 const CALL_BYTES_MAX: usize = 3 * BODY_BYTES_MAX;
-/// Notes that wait; whoever has another waits with it.
+/// Capacity of the queue of notes; senders wait when it is full.
 const WAITING_MAX: usize = 256;
 
-/// Why a note does not count, or may not: a reason code.
+/// The reason code of a note that was refused or whose outcome is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Unnoted(pub String);
@@ -22,19 +23,20 @@ pub struct Unnoted(pub String);
 type Outcome = Result<v1::NoteResult, Unnoted>;
 type Waiting = (Said, oneshot::Sender<Outcome>);
 
-/// A way to say notes. The task behind it ends with the last clone.
+/// A handle for sending notes. Its background task ends when the last clone is dropped.
 #[derive(Debug, Clone)]
 pub struct Notes(mpsc::Sender<Waiting>);
 
 impl Notes {
-    /// Needs a runtime.
+    /// Spawns the batching task; call it within a tokio runtime.
     pub fn new(client: Client, channel: String) -> Self {
         let (sender, waiting) = mpsc::channel(WAITING_MAX);
         tokio::spawn(carry(client, channel, waiting));
         Self(sender)
     }
 
-    /// `Ok`: it is committed. After an error it may be, and saying it again does no harm.
+    /// Sends a note and waits until it is committed. After an error it may still have been committed;
+    /// resending is harmless.
     pub async fn say(&self, note: Said) -> Outcome {
         let (told, heard) = oneshot::channel();
         let ended = || Unnoted("CONNECTOR_ENDS".into());
@@ -54,7 +56,7 @@ fn bytes(note: &Said) -> usize {
 
 async fn carry(client: Client, channel: String, mut waiting: mpsc::Receiver<Waiting>) {
     let mut next = VecDeque::new();
-    // So many go alone: one of them had a whole call refused.
+    // The number of notes to send singly, to isolate one that made a whole call fail.
     let mut alone = 0_usize;
     loop {
         if next.is_empty() {

@@ -1,5 +1,5 @@
-//! What the programs of connectors share: the sections `[okno]` and `[connector]` of their files, their log, and a life that
-//! ends with a signal.
+//! Code shared by connector programs: the `[okno]` and `[connector]` sections of their settings, logging, and
+//! shutdown on a signal.
 
 use crate::{
     message::Handler,
@@ -16,9 +16,9 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 use tracing_subscriber::EnvFilter;
 
-/// Bytes of a connector's file. Far above any real one; a wrong one named by mistake is not read whole.
+/// Size limit of a connector's settings file, so that a large file named by mistake is not read whole.
 pub const FILE_MAX: u64 = 64 * 1024;
-/// The longest of its times: an hour.
+/// Upper limit of the durations in a connector's settings: one hour.
 pub const TIME_MAX_MS: u64 = 3_600_000;
 
 /// The section `[okno]`.
@@ -44,7 +44,7 @@ pub struct ConnectorV1 {
 }
 
 impl OknoV1 {
-    /// Paths are relative to `folder`.
+    /// Builds client settings, resolving paths against `folder`.
     pub(crate) fn settings(self, folder: &Path) -> Result<okno_client::Settings> {
         let context = okno_client::Context {
             endpoints: self.endpoints,
@@ -68,12 +68,12 @@ pub struct Attachment {
     pub client: okno_client::Settings,
     pub channel: String,
     pub workers: usize,
-    /// Of the process; `None`: one is made.
+    /// The name of this process instance; `None` generates one.
     pub instance: Option<String>,
 }
 
 impl Attachment {
-    /// Paths are relative to `folder`.
+    /// Validates the two sections, resolving paths against `folder`.
     pub fn of(okno: OknoV1, connector: ConnectorV1, folder: &Path) -> Result<Self> {
         if !(1..=WORKERS_MAX).contains(&connector.workers) {
             bail!("connector.workers: expected 1 to {WORKERS_MAX}");
@@ -86,7 +86,7 @@ impl Attachment {
         })
     }
 
-    /// Works until SIGTERM or SIGINT; with `check` it ends once all is ready.
+    /// Runs the handler until SIGTERM or SIGINT. With `check`, it returns as soon as setup has succeeded.
     pub fn serve(self, software: &str, handler: impl Handler, check: bool) -> Result<()> {
         self.serve_by(software, async |client, setup, stop| {
             if !check {
@@ -96,7 +96,8 @@ impl Attachment {
         })
     }
 
-    /// For a connector that does more than handle messages: `life` is to end once its token is cancelled by a signal.
+    /// Runs a connector that does more than handle messages. `life` must return once a signal cancels its
+    /// token.
     pub fn serve_by(
         self,
         software: &str,
@@ -130,10 +131,10 @@ impl Attachment {
     }
 }
 
-/// Logs what there is to say about a certificate; with `check`, a fault is an error.
+/// Logs any warnings about a certificate. With `check`, a fault is returned as an error.
 pub fn look_over(files: &TlsFiles, check: bool) -> Result<()> {
     for remark in files.remarks() {
-        // A connector that runs is patient: somebody may bring a new certificate.
+        // A running connector only warns, because the certificate may be replaced while it runs.
         if check && remark.fault {
             bail!("{remark}");
         }
@@ -149,7 +150,7 @@ pub fn main(work: impl FnOnce() -> Result<()>) -> ExitCode {
     match work() {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
-            // The log filter may hide messages; the reason why it ends is always shown.
+            // Log at error level, so that the reason for exiting passes the log filter.
             tracing::error!("{error:#}");
             ExitCode::from(2)
         }

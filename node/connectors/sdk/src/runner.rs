@@ -1,4 +1,5 @@
-//! The life of a connector: attach, serve, attach again somewhere else; end without losing what it has.
+//! A connector's main loop: attach, serve, reattach to another node after a failure, and shut down without
+//! losing messages.
 
 use crate::{
     book::Book,
@@ -10,25 +11,26 @@ use std::{sync::Arc, time::Duration};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-/// Between two attempts to attach: doubled each time, with some chance, so that many do not come at once.
+/// Initial delay between attempts to attach. It doubles each time, with jitter so that connectors do not all
+/// return at once.
 const PAUSE_MIN: Duration = Duration::from_millis(200);
 const PAUSE_MAX: Duration = Duration::from_secs(10);
-/// Workers of one process: what one stream may have under way.
+/// Maximum workers of one process, which is the most deliveries that a stream may have in flight.
 pub const WORKERS_MAX: usize = 64;
-/// Finished jobs on their way to the session: one for each worker, and some that were told to stop.
+/// Capacity of the channel of finished jobs: one per worker, plus room for cancelled ones.
 const FINISHED_MAX: usize = 2 * WORKERS_MAX;
 
-/// What a connector is told.
+/// The settings of a running connector.
 #[derive(Debug, Clone)]
 pub struct Setup {
     pub channel: String,
-    /// Of this process; two processes must not share one.
+    /// The name of this process instance; it must be unique.
     pub instance: String,
     /// Name and version, for people.
     pub software: String,
     /// Messages worked on at once, 1 to [`WORKERS_MAX`].
     pub workers: usize,
-    /// How long handlers may take to end once the connector is told to.
+    /// How long handlers may keep running after shutdown is requested.
     pub drain: Duration,
 }
 
@@ -44,7 +46,7 @@ impl Setup {
     }
 }
 
-/// A name nobody else has: the host's with the process id.
+/// Generates a unique instance name from the host name and the process id.
 fn instance() -> String {
     let host = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
     let host: String = host.chars().filter(|letter| letter.is_ascii_alphanumeric()).take(40).collect();
@@ -58,7 +60,7 @@ pub(crate) struct Finished {
     pub verdict: Verdict,
 }
 
-/// What outlives the streams of one connector.
+/// The state of a connector that outlives its streams.
 pub(crate) struct Life<H> {
     pub client: Client,
     pub setup: Setup,
@@ -69,8 +71,8 @@ pub(crate) struct Life<H> {
     pub stop: CancellationToken,
 }
 
-/// Works until `stop`, then settles what it has and returns. Nothing that the cluster says ends a connector: a channel may
-/// be installed, or its settings name it, while it waits.
+/// Runs a connector until `stop`, then settles its messages and returns. No error from the cluster ends it,
+/// because the channel may be installed, or may admit this connector, later.
 pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: CancellationToken) {
     let (finished, received) = mpsc::channel(FINISHED_MAX);
     let workers = setup.workers.clamp(1, WORKERS_MAX);
@@ -85,7 +87,7 @@ pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: Can
     };
     let mut pause = PAUSE_MIN;
     loop {
-        // Told to end with something left to say: one more stream says it.
+        // If verdicts are still pending at shutdown, open one more stream to send them.
         if stop.is_cancelled() && life.book.is_idle() {
             return;
         }
@@ -99,7 +101,7 @@ pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: Can
                 }
             }
             Ended::Refused(error) => {
-                // Loud, for only people can mend it; and patient.
+                // Only an operator can fix this, so warn and keep retrying.
                 tracing::warn!(channel = life.setup.channel, %error, "the cluster does not take this connector");
                 if error.class() == Class::Refused {
                     pause = PAUSE_MAX;
@@ -107,7 +109,7 @@ pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: Can
             }
         }
         if stop.is_cancelled() {
-            // Nobody takes the rest: what is out comes back by its lease.
+            // Abandon the remaining jobs; their messages are redelivered when the leases expire.
             life.abandon();
             return;
         }
@@ -120,14 +122,14 @@ pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: Can
     }
 }
 
-/// Between 0 and 1, for spreading.
+/// Returns a random number between 0 and 1.
 fn chance() -> f64 {
     let bytes = okno_client::new_request_id().into_bytes();
     f64::from(bytes[15]) / 255.0
 }
 
 impl<H: Handler> Life<H> {
-    /// Waits; handlers go on meanwhile, and what they say is kept.
+    /// Sleeps while handlers keep running, and collects their verdicts.
     async fn rest(&mut self, pause: Duration) {
         let until = tokio::time::Instant::now() + pause;
         while let Ok(Some(finished)) = tokio::time::timeout_at(until, self.received.recv()).await {
@@ -135,7 +137,7 @@ impl<H: Handler> Life<H> {
         }
     }
 
-    /// Keeps what a handler has said.
+    /// Queues a finished job's verdict.
     pub fn note(&mut self, Finished { id, token, verdict }: Finished) {
         if !self.book.finished(&id, &token, verdict) {
             tracing::debug!(message = id, "a verdict came too late");

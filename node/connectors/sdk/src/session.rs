@@ -20,26 +20,27 @@ use tokio_util::sync::CancellationToken;
 use tonic::Streaming;
 use v1::{attach_connector_request::Message as Up, attach_connector_response::Message as Down};
 
-/// Requests on their way up: what one turn says, several times over.
+/// Capacity of the outbound queue: several times what one loop iteration can send.
 const UP_MAX: usize = 256;
 /// How long the node may take to answer the greeting.
 const WELCOME_WITHIN: Duration = Duration::from_secs(10);
-/// Verdicts and acknowledgements are gathered for so long: less than a commit takes.
+/// How long verdicts and acknowledgements are batched; less than a commit takes.
 const GATHER: Duration = Duration::from_millis(3);
-/// Reports by the SDK itself that keep a long job its own; the channel takes 32, the handler's included.
+/// Limit on the SDK's automatic progress reports, which renew a long job's lease. The channel accepts 32,
+/// including the handler's own.
 const REPORTS_MAX: u32 = 24;
-/// Reports of one handler that wait to be said.
+/// Capacity of one handler's queue of progress reports.
 const PROGRESS_MAX: usize = 8;
 /// How long the last verdicts may take once all handlers have ended.
 const LAST_WORDS: Duration = Duration::from_secs(2);
 
 /// Why a stream ended.
 pub(crate) enum Ended {
-    /// Everything is settled, and the connector was told to end.
+    /// Shutdown was requested and everything is settled.
     Drained,
     /// The connection is lost, or the node ended the stream; `served`: the node had welcomed it.
     Broken { served: bool, reason: String },
-    /// It was not even begun.
+    /// The stream could not be opened.
     Refused(CallError),
 }
 
@@ -47,7 +48,7 @@ pub(crate) enum Ended {
 pub(crate) struct Job {
     cancelled: CancellationToken,
     progress: mpsc::Receiver<String>,
-    /// When the cluster was last told that it goes on.
+    /// When progress was last reported to the cluster.
     told: Instant,
 }
 
@@ -101,11 +102,11 @@ struct Session {
     up: mpsc::Sender<v1::AttachConnectorRequest>,
     heard: Instant,
     beats: u64,
-    /// Deliveries whose receipt is to be said.
+    /// Deliveries waiting to be acknowledged.
     acknowledged: Vec<v1::DeliveryName>,
-    /// When what was gathered leaves.
+    /// When the current batch is sent.
     gather_until: Option<Moment>,
-    /// Told to end: handlers may take until then, and what is left after that is given back.
+    /// The shutdown deadline for handlers; unfinished messages are then given back.
     leaving: Option<Moment>,
 }
 
@@ -144,8 +145,8 @@ impl Session {
                     Ok(None) => Err(Gone("the node closed the stream".into())),
                     Err(status) => {
                         let error = read_error(&status);
-                        // The verdicts were refused as a whole, and would be each time: the channel decides anew.
-                        // What a proxy or the connection says is no judgement: they are said again.
+                        // The cluster refused the verdicts as a whole and would do so again, so drop them.
+                        // Errors from a proxy or the transport are not refusals; those verdicts are resent.
                         if classify(&status, Effect::Mutates).is_judged() && life.book.is_settling() {
                             let dropped = life.book.refused();
                             tracing::warn!(dropped, %error, "verdicts were refused and are given up");
@@ -174,7 +175,8 @@ impl Session {
         }
     }
 
-    /// What is left from the stream before is said first; what is worked on stays ours.
+    /// Starts a stream: resends what the previous one left unconfirmed, keeps the running jobs and gives
+    /// credit.
     fn begin<H>(&mut self, life: &mut Life<H>) -> Result<(), Gone> {
         if let Some(again) = life.book.settle_again() {
             self.send(Up::Settle(again))?;
@@ -216,7 +218,8 @@ impl Session {
                 }
                 let asked_for = life.book.asked_for();
                 let stopped = life.book.lost(&end.message_id, &end.token).inspect(Job::stop);
-                // Its worker is free, and no verdict will ask for the next message: there was none yet, or it is dropped.
+                // The worker is free, but no verdict will request the next message, because it was never made
+                // or was dropped.
                 let freed = stopped.is_some() || life.book.asked_for() < asked_for;
                 if freed && self.leaving.is_none() { self.give_credit(1) } else { Ok(()) }
             }
@@ -228,8 +231,8 @@ impl Session {
         }
     }
 
-    /// The message is not needed any more, but this connector holds it until it settles it: the handler is stopped,
-    /// and the message is given back at once, not when its lease runs out.
+    /// Handles a withdrawn message, which the connector holds until it settles it. Stops the handler and
+    /// gives the message back at once instead of waiting for the lease to expire.
     fn give_up<H: Handler>(&mut self, life: &mut Life<H>, end: v1::DeliveryEnd) -> Result<(), Gone> {
         let job = life.book.jobs().find(|(id, job)| **id == end.message_id && job.token == end.token);
         if let Some((_, job)) = job {
@@ -246,7 +249,7 @@ impl Session {
         let name = v1::DeliveryName { message_id: id.clone(), token: token.clone() };
         match life.book.take(&id, &token) {
             Taken::NoRoom => {
-                // Not acknowledged: it goes to another process.
+                // Without an acknowledgement, it is redelivered to another process.
                 tracing::warn!(message = id, "more messages came than there are workers");
                 return Ok(());
             }
@@ -268,7 +271,7 @@ impl Session {
         self.gather_until.get_or_insert_with(|| Moment::now() + GATHER);
     }
 
-    /// Says what was gathered.
+    /// Sends the batched verdicts and acknowledgements.
     fn flush<H>(&mut self, life: &mut Life<H>) -> Result<(), Gone> {
         self.gather_until = None;
         let frame = v1::SettleMessagesRequest {
@@ -300,7 +303,7 @@ impl Session {
         Ok(())
     }
 
-    /// A heartbeat, reports of those who work long, and whether the node is still there.
+    /// Checks that the node is alive, then sends a heartbeat and queues progress reports for long jobs.
     fn on_beat<H>(&mut self, life: &mut Life<H>) -> Result<(), Gone> {
         if self.heard.elapsed() > self.heartbeat * 3 {
             return Err(Gone("nothing was heard of the node for three heartbeats".into()));
@@ -332,15 +335,16 @@ impl Session {
         }
     }
 
-    /// Told to end: no more messages, and handlers have some time.
+    /// Begins shutdown: takes no more messages and gives handlers time to finish.
     fn leave<H>(&mut self, life: &mut Life<H>) -> Result<(), Gone> {
         self.leaving = Some(Moment::now() + life.setup.drain);
         tracing::info!(channel = life.setup.channel, "the connector ends: what it has is settled first");
         self.send(Up::Goodbye(v1::ConnectorGoodbye {}))
     }
 
-    /// The time for handlers is over; false: none was left. No verdict is sent on their messages: the other side did
-    /// not fail, and the node gives back at once what a stream holds when it ends after its goodbye.
+    /// Cancels the handlers still running at the shutdown deadline; returns false if there were none. No
+    /// verdicts are sent, because the external system did not fail and the node redelivers at once what a
+    /// stream holds after its goodbye.
     fn let_go<H: Handler>(&mut self, life: &mut Life<H>) -> bool {
         let left: Vec<(String, String)> = life
             .book
@@ -370,17 +374,17 @@ impl Session {
     }
 
     fn send(&self, message: Up) -> Result<(), Gone> {
-        // Full: the node takes nothing, and the stream is as good as lost.
+        // A full queue means that the node is not reading, so treat the stream as lost.
         self.up.try_send(request(message)).map_err(|_| Gone("the node takes nothing".into()))
     }
 }
 
-/// Why a delivery is to be given up although it still counts.
+/// The reason code of a delivery that is still valid but no longer wanted.
 const WITHDRAWN: &str = "WITHDRAWN";
-/// Deliveries that one message names.
+/// Limit on the deliveries listed in one stream message.
 const NAMED_MAX: usize = 64;
 
-/// Never, where there is no moment.
+/// Sleeps until the moment, or forever if there is none.
 async fn at(moment: Option<Moment>) {
     match moment {
         Some(moment) => sleep_until(moment).await,
@@ -388,7 +392,7 @@ async fn at(moment: Option<Moment>) {
     }
 }
 
-/// Starts a handler. It says its verdict, or is dropped when the message is no longer its own.
+/// Spawns a handler. It either sends its verdict or is dropped when the delivery is lost.
 fn begin_job<H: Handler>(life: &Life<H>, delivery: v1::Delivery) -> Job {
     let (progress, reports) = mpsc::channel(PROGRESS_MAX);
     let cancelled = CancellationToken::new();

@@ -1,4 +1,5 @@
-//! `okno-https`: works for one channel by asking an HTTPS service. Its file is described in `okno_connectors::https::settings`.
+//! `okno-https`: a connector that delivers one channel's messages to an HTTPS service. Its settings are
+//! described in `okno_connectors::https::settings`.
 
 use anyhow::Result;
 use clap::Parser;
@@ -9,14 +10,14 @@ use okno_connectors::{
 };
 use std::{path::PathBuf, process::ExitCode};
 
-/// Carries messages of a channel to an HTTPS service and its answers back
+/// Delivers a channel's messages to an HTTPS service and returns its answers
 #[derive(Debug, Parser)]
 #[command(name = "okno-https", version = okno_program::version::text())]
 struct Arguments {
-    /// The connector's file
+    /// The connector's settings file
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Check the file and the certificates, and end
+    /// Check the settings and the certificates, then exit
     #[arg(long)]
     check: bool,
 }

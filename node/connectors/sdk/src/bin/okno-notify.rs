@@ -1,4 +1,5 @@
-//! `okno-notify`: works for one channel by sending its notices as mail or as text messages (`docs/administrator/notices.md`).
+//! `okno-notify`: a connector that sends one channel's notices as e-mail or SMS
+//! (`docs/administrator/notices.md`).
 
 use anyhow::{Context as _, Result, bail};
 use clap::Parser;
@@ -13,13 +14,13 @@ use std::{path::PathBuf, process::ExitCode};
 #[derive(Debug, Parser)]
 #[command(name = "okno-notify", version = okno_program::version::text())]
 struct Arguments {
-    /// The connector's file
+    /// The connector's settings file
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Check the file, the certificates and the secret, and end
+    /// Check the settings, the certificates and the secret, then exit
     #[arg(long)]
     check: bool,
-    /// Send one trial message to this address or number (+79000000000), without the cluster, and end
+    /// Send one test message to this address or number (+79000000000) without the cluster, then exit
     #[arg(long = "try", value_name = "TO", conflicts_with = "check")]
     trial: Option<String>,
 }

@@ -8,14 +8,14 @@ use okno_connectors::{
 };
 use std::{path::PathBuf, process::ExitCode};
 
-/// Runs beside Asterisk: tells its voice menu how cases stand, or has it call applicants
+/// Runs beside Asterisk: gives its voice menu the status of cases, or makes it call applicants
 #[derive(Debug, Parser)]
 #[command(name = "okno-phone", version = okno_program::version::text())]
 struct Arguments {
-    /// The file, with [menu] or with [calls]
+    /// The settings file, with either [menu] or [calls]
     #[arg(long, value_name = "FILE")]
     config: PathBuf,
-    /// Check the file and the certificates, and end
+    /// Check the settings and the certificates, then exit
     #[arg(long)]
     check: bool,
 }

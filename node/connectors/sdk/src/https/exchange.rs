@@ -1,7 +1,7 @@
-//! One request to a service and its response, bounded in time and size.
+//! One HTTP request to a service and its response, bounded in time and size.
 //!
-//! A connection serves one request: on one that is kept, a service that answers twice would give its second answer to the next
-//! message. TLS sessions are resumed, so that a new connection costs little.
+//! Each request uses a new connection: on a reused one, a service that responds twice would answer the next
+//! message with its second response. TLS sessions are resumed, so new connections are cheap.
 
 use super::{retry_after, settings::Service};
 use crate::message::Message;
@@ -22,7 +22,7 @@ use tokio::{
 };
 use tokio_rustls::TlsConnector;
 
-/// Headers of a response, and their size.
+/// Limit on the number of response headers. `HEAD_BYTES_MAX` limits their size.
 const HEADERS_MAX: usize = 64;
 const HEAD_BYTES_MAX: usize = 32 * 1024;
 /// The port of a URL without one.
@@ -37,7 +37,8 @@ pub struct Answer {
     pub body: Bytes,
 }
 
-/// Why there is none. The texts stand in journals: no addresses, no contents.
+/// The reason that no response was received. The texts go into journals, so they contain no addresses or
+/// contents.
 #[derive(Debug, thiserror::Error)]
 pub enum Fault {
     #[error("no connection: {0}")]
@@ -63,13 +64,13 @@ trait Wire: AsyncRead + AsyncWrite + Unpin + Send {}
 
 impl<T: AsyncRead + AsyncWrite + Unpin + Send> Wire for T {}
 
-/// Asks one service.
+/// An HTTP client for one service.
 pub struct Exchange {
     service: Service,
     host: String,
     port: u16,
     name: ServerName<'static>,
-    /// `None`: its address begins with `http://`, which only the settings of a gateway for text messages allow.
+    /// `None` for an `http://` URL, which only the settings of an SMS gateway allow.
     tls: Option<TlsConnector>,
 }
 
@@ -90,7 +91,7 @@ impl Exchange {
         self.send(self.request(message)?, &message.id).await
     }
 
-    /// The same for a request of the caller's making, about the message with this id.
+    /// Sends a request built by the caller for the message with this id, and waits for the whole response.
     pub async fn send(&self, request: Request<Full<Bytes>>, id: &str) -> Result<Answer, Fault> {
         let connect = self.service.connect;
         let stream = timeout(connect, self.connect()).await.map_err(|_| Fault::ConnectTime(connect))??;
@@ -120,7 +121,7 @@ impl Exchange {
             .handshake::<_, Full<Bytes>>(TokioIo::new(stream))
             .await
             .map_err(broken)?;
-        // Ends with the exchange: dropping the guard ends the connection, however far it is.
+        // Dropping this guard aborts the connection, whatever its state.
         let _driven = Driven(tokio::spawn(connection).abort_handle());
         let response = sender.send_request(request).await.map_err(broken)?;
         let (head, body) = response.into_parts();
@@ -133,7 +134,7 @@ impl Exchange {
         Ok(Answer { status: head.status, retry_after, body: body.into() })
     }
 
-    /// The body to its end, which must come where the head said it would.
+    /// Reads the whole body. Fails if it is too large or ends earlier than the headers declare.
     async fn whole(&self, mut body: hyper::body::Incoming) -> Result<Vec<u8>, Fault> {
         let most = self.service.answer_bytes_max;
         let mut whole = Vec::new();
@@ -167,7 +168,7 @@ impl Exchange {
     }
 }
 
-/// A word of a process or an officer as a header carries it: whatever is not visible ASCII, and '%', percent-encoded.
+/// Percent-encodes a text for a header: `%` and everything but printable ASCII.
 fn encoded(text: &str) -> String {
     let mut value = String::with_capacity(text.len());
     for byte in text.bytes() {
@@ -180,10 +181,10 @@ fn encoded(text: &str) -> String {
     value
 }
 
-/// The header by which a service knows a message again.
+/// The header by which a service recognises a repeated message.
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
-/// A task that ends with its owner.
+/// A guard that aborts a task on drop.
 struct Driven(tokio::task::AbortHandle);
 
 impl Drop for Driven {

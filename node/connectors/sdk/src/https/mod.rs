@@ -1,16 +1,15 @@
-//! The connector to HTTPS services: each message is one POST, its answer the body of the response.
+//! The connector to HTTPS services. Each message is one POST, and the response body is its answer.
 //!
-//! - [`settings`]: its file · `exchange`: one request and its response, bounded in time and size
+//! The request carries the message id as `Idempotency-Key`, its kind as `Okno-Kind`, its ordering key as
+//! `Okno-Key` and its delivery number as `Okno-Delivery`. If the response has an `Idempotency-Key`, it must
+//! match.
 //!
-//! The request carries our message id as `Idempotency-Key`, its kind as `Okno-Kind`, its ordering key as `Okno-Key` and how many times
-//! it was handed out as `Okno-Delivery`. A service that answers with an `Idempotency-Key` must answer with the same.
-//!
-//! | The service | Verdict |
+//! | Response | Verdict |
 //! |---|---|
-//! | 2xx | complete; the body as it came |
-//! | 408, 425, 429, 5xx | fail, not before its `Retry-After`; the body is kept |
-//! | any other status | reject; the body is the reason's proof |
-//! | no connection, a wrong certificate, silence, a broken or too large response | fail |
+//! | 2xx | complete, with the body unchanged |
+//! | 408, 425, 429, 5xx | fail, retried no sooner than `Retry-After`; the body is stored |
+//! | any other status | reject; the body is stored as evidence |
+//! | no connection, an invalid certificate, a timeout, a broken or oversized response | fail |
 
 pub mod exchange;
 pub mod settings;
@@ -22,16 +21,16 @@ use http::StatusCode;
 use settings::Service;
 use std::time::Duration;
 
-/// A service may ask for patience, up to this.
+/// Cap on a service's `Retry-After`.
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(24 * 3600);
 
-/// See the module.
+/// The handler that posts each message to an HTTPS service.
 pub struct HttpsConnector {
     exchange: Exchange,
 }
 
 impl HttpsConnector {
-    /// Reads certificates; says what is wrong with them.
+    /// Creates the connector. Fails if the certificates cannot be loaded.
     pub fn new(service: Service) -> anyhow::Result<Self> {
         Ok(Self { exchange: Exchange::new(service)? })
     }
@@ -49,7 +48,7 @@ impl Handler for HttpsConnector {
     }
 }
 
-/// What a response comes to.
+/// Maps a response to a verdict.
 fn judge(Answer { status, retry_after, body }: Answer) -> Verdict {
     let said = format!("HTTP {}, {} bytes", status.as_u16(), body.len());
     let some = |body: Bytes| (!body.is_empty()).then_some(body);
@@ -63,7 +62,7 @@ fn judge(Answer { status, retry_after, body }: Answer) -> Verdict {
     }
 }
 
-/// Seconds of a `Retry-After`; a date is as good as none.
+/// Parses a `Retry-After` in seconds; a date is ignored.
 fn retry_after(value: Option<&http::HeaderValue>) -> Option<Duration> {
     let seconds: u64 = value?.to_str().ok()?.trim().parse().ok()?;
     Some(Duration::from_secs(seconds).min(RETRY_AFTER_MAX))

@@ -77,12 +77,12 @@ fn content_type() -> String {
     "application/octet-stream".to_owned()
 }
 
-/// The service that is asked.
+/// The settings of the HTTPS service that receives the messages.
 #[derive(Debug, Clone)]
 pub struct Service {
     pub url: Uri,
     pub ca: PathBuf,
-    /// Certificate and key.
+    /// The client certificate and key presented to the service.
     pub own: Option<(PathBuf, PathBuf)>,
     pub connect: Duration,
     pub answer: Duration,
@@ -90,14 +90,14 @@ pub struct Service {
     pub content_type: http::HeaderValue,
 }
 
-/// A whole connector.
+/// All settings of an HTTPS connector.
 #[derive(Debug)]
 pub struct Settings {
     pub attachment: Attachment,
     pub service: Service,
 }
 
-/// Reads and checks a file; says what is wrong and where.
+/// Reads and validates a settings file. Errors name the file and the key.
 pub fn load(path: &Path) -> Result<Settings> {
     let text = okno_client::text::read_text(path, FILE_MAX).with_context(|| path.display().to_string())?;
     parse(&text, path.parent().unwrap_or(Path::new(""))).with_context(|| path.display().to_string())
@@ -141,7 +141,7 @@ fn parse(text: &str, folder: &Path) -> Result<Settings> {
 mod tests {
     use super::*;
 
-    /// The file of the module's page.
+    /// Returns the example file from this module's documentation.
     fn documented() -> String {
         let source = include_str!("settings.rs");
         let (_, rest) = source.split_once("//! ```toml\n").expect("a file stands there");

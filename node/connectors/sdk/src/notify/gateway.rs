@@ -1,8 +1,8 @@
-//! Text messages through an HTTP gateway. Every operator has another: the file says what a request looks like, and by what the
-//! answer tells success from a number that will never do.
+//! Sends SMS through an HTTP gateway. Every provider's API differs, so the settings describe the request and
+//! how to recognise success and permanent rejection.
 //!
-//! A request is no text with holes. Its body is a table, whose values are filled and then written as JSON or as a form, and what
-//! goes into the address is percent-encoded: no text can add a field or a recipient.
+//! The body is not a text template but a table whose values are filled in and then encoded as JSON or a form.
+//! Values in the URL are percent-encoded. A message's text therefore cannot add a field or a recipient.
 
 use super::{Letter, SAID_MAX, Taken, authorities, line, secret, time};
 use crate::{
@@ -24,7 +24,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// Bytes of a gateway's answer, and characters of it that are kept with the text that was sent: escaped, both fit a body.
+/// Size limit of a gateway's response. `REPLY_MAX` characters of it are stored with the sent text, so that
+/// both fit a channel body after escaping.
 const ANSWER_BYTES_MAX: usize = 64 * 1024;
 const REPLY_MAX: usize = 4_000;
 
@@ -49,15 +50,15 @@ pub(super) struct GatewayV1 {
     answer_ms: Option<u64>,
 }
 
-/// What an answer looks like: all that is given holds.
+/// A pattern for gateway responses; all given conditions must hold.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct Sign {
-    /// Empty: any of 2xx for success, any at all for a rejection.
+    /// Matching HTTP statuses. If empty, success needs any 2xx, and a rejection matches any status.
     status: Vec<u16>,
-    /// A JSON pointer, such as `/messages/0/status`, to something that is there and not null.
+    /// A JSON pointer, such as `/messages/0/status`, to a value that must exist and not be null.
     field: Option<String>,
-    /// The field is one of these; numbers and texts that read alike are the same.
+    /// Allowed values of the field. A number equals a string with the same text.
     is: Vec<Value>,
     contains: Option<String>,
 }
@@ -72,7 +73,7 @@ pub(super) struct Gateway {
     exchange: Exchange,
     method: Method,
     host: HeaderValue,
-    /// Path and query, with their holes.
+    /// The URL's path and query, with placeholders.
     target: String,
     headers: Vec<(HeaderName, String)>,
     body: Body,
@@ -156,7 +157,8 @@ impl Gateway {
         gateway.rehearse().map(|()| gateway)
     }
 
-    /// What is wrong with the request shows when the file is read, not with the first notice.
+    /// Builds sample requests, so that a faulty template is reported at startup rather than with the first
+    /// notice.
     fn rehearse(&self) -> Result<()> {
         let shown = |to: &str, text: &str| {
             let letter = Letter {
@@ -192,7 +194,7 @@ impl Gateway {
         let reply = self.without_secret(&reply);
         let reason = line(&format!("HTTP {} {reply}", status.as_u16()), SAID_MAX);
         let reply: String = reply.chars().take(REPLY_MAX).collect();
-        // Many gateways say 200 to everything.
+        // Many gateways return 200 even for errors.
         if taken && !never {
             return Ok(Taken { summary: reason, reply });
         }
@@ -204,7 +206,7 @@ impl Gateway {
         })
     }
 
-    /// Gateways quote the request, and officers read what they answer.
+    /// Masks the secret in a reply, because gateways quote the request and officers read the reply.
     fn without_secret(&self, reply: &str) -> String {
         let Some(secret) = &self.secret else { return reply.to_owned() };
         let quoted = Value::from(secret.as_str()).to_string();
@@ -227,7 +229,7 @@ impl Gateway {
                 pairs.collect::<Result<Vec<_>>>()?.join("&")
             }
         };
-        // Letters that stand in the file's address are encoded as well.
+        // Also encode non-ASCII characters that are written in the configured URL.
         let target = self.fill(&self.target, letter, percent)?;
         let target = target
             .chars()
@@ -246,7 +248,7 @@ impl Gateway {
         Ok(request)
     }
 
-    /// Fills the holes of a value in one pass: what was put in is not looked at again.
+    /// Fills the placeholders of a value in one pass, so that substituted text is never expanded again.
     fn fill(&self, template: &str, letter: &Letter, encode: fn(&str) -> String) -> Result<String> {
         let mut parts = template.split('{');
         let mut text = parts.next().unwrap_or("").to_owned();
@@ -284,7 +286,8 @@ fn filled(json: &Value, fill: &impl Fn(&str) -> Result<String>) -> Result<Value>
     })
 }
 
-/// All but what RFC 3986 leaves unreserved: good in a path, a query and a form.
+/// Percent-encodes everything but RFC 3986's unreserved characters, which is safe in a path, a query or a
+/// form.
 fn percent(text: &str) -> String {
     let one = |byte: u8| match byte {
         b'-' | b'.' | b'_' | b'~' => char::from(byte).to_string(),

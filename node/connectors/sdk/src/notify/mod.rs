@@ -1,12 +1,11 @@
-//! The connectors that bring word to applicants (R-C18, `docs/administrator/notices.md`): one process sends mail, or text messages.
+//! The connectors that send notices to applicants (R-C18, `docs/administrator/notices.md`). One process sends
+//! either e-mail, through the region's SMTP server, or SMS, through an HTTP gateway.
 //!
-//! - `smtp`: mail through the region's server · `gateway`: text messages through an HTTP gateway that the file describes
+//! A message's body is JSON with the address, the region's templates and the case's facts. The answer is JSON
+//! with the text that was sent and the server's reply. Addresses and texts are never logged.
 //!
-//! A message's body is an order, JSON: the address, the region's templates and the case's facts. The answer is JSON, too: what
-//! was sent, and what the other side said to it. No address and no text goes into the log.
-//!
-//! What concerns one notice and will never change is rejected. Everything else fails and is tried again: a wrong password or an
-//! empty account is mended in an hour, and nobody's notice is lost meanwhile.
+//! A permanent error that concerns one notice rejects it. Every other error is retried, so that no notice is
+//! lost while a wrong password or an empty account is being fixed.
 
 mod gateway;
 mod smtp;
@@ -24,13 +23,13 @@ use std::{
     time::Duration,
 };
 
-/// Bytes of a file with a password or a key.
+/// Size limit of a file with a password or key.
 const SECRET_MAX: u64 = 4_096;
-/// Characters of a subject; what is longer is cut.
+/// Maximum length of a subject in characters; longer ones are truncated.
 const SUBJECT_MAX: usize = 250;
-/// Characters of what the other side said, where it stands in a reason.
+/// Maximum characters of a server's reply quoted in a reason.
 const SAID_MAX: usize = 200;
-/// The authorities that Debian and its kin trust.
+/// The system CA bundle of Debian and its derivatives.
 const SYSTEM_CA: &str = "/etc/ssl/certs/ca-certificates.crt";
 
 #[derive(Deserialize)]
@@ -42,13 +41,13 @@ struct FileV1 {
     gateway: Option<gateway::GatewayV1>,
 }
 
-/// A whole connector.
+/// All settings of a notification connector.
 pub struct Settings {
     pub attachment: Attachment,
     pub notifier: Notifier,
 }
 
-/// See the module.
+/// The handler that sends each notice by e-mail or SMS.
 pub struct Notifier(Way);
 
 enum Way {
@@ -56,7 +55,8 @@ enum Way {
     Sms(Box<gateway::Gateway>),
 }
 
-/// Reads and checks a file, with the authorities and the secret that it names; says what is wrong and where.
+/// Reads and validates a settings file, with the CA certificates and the secret that it names. Errors name
+/// the file and the key.
 pub fn load(path: &Path) -> Result<Settings> {
     let read = || {
         let FileV1 { okno, connector, smtp, gateway } =
@@ -72,14 +72,14 @@ pub fn load(path: &Path) -> Result<Settings> {
     read().with_context(|| path.display().to_string())
 }
 
-/// What a case orders.
+/// The body of a notice message: the recipient, the templates and the facts to fill in.
 #[derive(Deserialize)]
 struct Order {
     to: String,
     subject: String,
     text: String,
     facts: serde_json::Map<String, serde_json::Value>,
-    /// Of a report that goes by mail.
+    /// The file of a report that is sent by e-mail.
     attachment: Option<Enclosure>,
 }
 
@@ -95,21 +95,21 @@ fn from_base64<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Vec<u8>, D::
     STANDARD.decode(String::deserialize(from)?).map_err(serde::de::Error::custom)
 }
 
-/// A notice as it leaves.
+/// A rendered notice, ready to send.
 struct Letter {
     id: String,
     to: String,
-    /// One line.
+    /// The subject, as a single line.
     subject: String,
     text: String,
     attachment: Option<Enclosure>,
 }
 
-/// The other side has taken it.
+/// A server's confirmation that it accepted a notice.
 struct Taken {
-    /// One line.
+    /// A one-line summary of the reply.
     summary: String,
-    /// All it said.
+    /// The server's reply.
     reply: String,
 }
 
@@ -129,7 +129,7 @@ impl Order {
 }
 
 impl Notifier {
-    /// Sends a few fixed words, to see whether the settings are right.
+    /// Sends a fixed test message to check the settings.
     pub async fn trial(&self, to: &str) -> Verdict {
         self.send(Letter {
             id: format!("{}.trial", okno_client::new_request_id()),
@@ -180,13 +180,13 @@ impl Handler for Notifier {
     }
 }
 
-/// One line of at most so many characters: nothing in it ends a header or begins another.
+/// Collapses a text to one line of at most `most` characters, so that it cannot inject a header.
 fn line(text: &str, most: usize) -> String {
     let words = text.split(|letter: char| letter.is_whitespace() || letter.is_control());
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ").chars().take(most).collect()
 }
 
-/// What a file holds, without the end of its line.
+/// Reads a one-line secret from a file, without the trailing newline.
 fn secret(key: &str, path: &Path) -> Result<String> {
     let text = okno_client::text::read_text(path, SECRET_MAX);
     let text = text.with_context(|| format!("{key}: {}", path.display()))?;
