@@ -1,4 +1,5 @@
-//! The HTTPS connector against a TLS server that drops, delays, repeats and lies.
+//! Tests the HTTPS connector against a TLS server that drops connections, delays, responds twice and sends
+//! invalid responses.
 
 use okno_connectors::{
     Handler, Message, Verdict, Work,
@@ -60,17 +61,17 @@ impl Authority {
 enum Manner {
     /// Sends exactly this after the request and closes.
     Say(String),
-    /// The same, some bytes at a time with pauses between.
+    /// Sends this text a few bytes at a time, with pauses.
     Drip(String, Duration),
-    /// Takes the request and says nothing.
+    /// Reads the request and never responds.
     Hang,
     /// Closes as soon as the connection is there.
     Drop,
-    /// Begins an answer and cuts the connection without the end that TLS has.
+    /// Sends this text, then closes the connection without TLS's close_notify.
     Cut(String),
 }
 
-/// A separate server; tells what it was asked.
+/// A test server that reports the requests it receives.
 struct Server {
     port: u16,
     asked: mpsc::UnboundedReceiver<(String, Vec<u8>)>,
@@ -139,7 +140,7 @@ async fn serve(
     if matches!(manner, Manner::Drop) {
         return;
     }
-    // A client we do not know: it learns so by the handshake.
+    // The handshake fails for an unknown client.
     let Ok(mut stream) = acceptor.accept(tcp).await else { return };
     let Some(request) = read_request(&mut stream).await else { return };
     let _ended = tell.send(request);
@@ -267,7 +268,7 @@ async fn a_server_that_drops_or_breaks_off_is_a_failure() {
         (Manner::Say(String::new()), "broke off"),
         // Ten bytes were promised.
         (Manner::Say(whole[..whole.len() - 4].to_owned()), "broke off"),
-        // An answer to the end of the connection, whose end TLS did not confirm.
+        // The body ends with the connection, but without TLS's close_notify.
         (Manner::Cut("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n0123".to_owned()), "broke off"),
         (Manner::Say("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\n01".to_owned()), "broke off"),
     ];
@@ -322,7 +323,7 @@ async fn a_server_that_lies_is_not_believed() {
     let cases = [
         (answer("200 OK\r\nIdempotency-Key: case-1.3", "another's"), "another message"),
         (answer("200 OK", &"x".repeat(101)), "more than 100 bytes"),
-        // A length that promises little, and a flood without any.
+        // The body has no declared length and is far too large.
         (format!("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n{flood}"), "more than 100 bytes"),
         ("GIF89a this is no HTTP at all\r\n\r\n".to_owned(), "broke off"),
         ("HTTP/1.1 200 OK\r\nContent-Length: 5\r\nContent-Length: 7\r\n\r\n12345".to_owned(), "broke off"),
@@ -334,7 +335,7 @@ async fn a_server_that_lies_is_not_believed() {
         let shown: String = said.chars().take(80).collect();
         assert!(failed(&verdict).contains(expected), "{shown}: {verdict:?}");
     }
-    // It wants us to come later, and it wants something else.
+    // A 503 is retried after `Retry-After`; a 422 is rejected.
     let server = bench.server(Manner::Say(answer("503 Busy\r\nRetry-After: 30", "<h1>busy</h1>"))).await;
     let verdict = ask(&bench.connector(server.port, USUAL)).await;
     assert!(

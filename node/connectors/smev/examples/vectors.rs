@@ -1,5 +1,6 @@
-//! `make vectors DIR=…`: holds what Okno sends against the state's public schemas and samples, which may not be shipped. `xmllint`
-//! judges the XML, so that it is not our own library that agrees with us. It runs at the top of the sources.
+//! `make vectors DIR=…` checks Okno's messages against the public government schemas and samples, which may
+//! not be redistributed. `xmllint` validates the XML, so the check is independent of our own library. Run it
+//! from the repository root.
 
 use anyhow::{Context as _, Result, bail, ensure};
 use okno_data_kinds::{About, Kinds};
@@ -71,7 +72,8 @@ fn valid(schema: &Path, text: &str) -> Result<()> {
     Ok(())
 }
 
-/// The operation within its envelope. Schemas do not look into signatures, so this one has no true value.
+/// Returns the operation element of a sealed envelope. The signature is a dummy, because schemas do not check
+/// its value.
 fn operation(unsigned: &Unsigned) -> Result<String> {
     let sealed = unsigned.sealed(&dsig::signature(&unsigned.signed_info()?, &[0; 64], &[0]));
     let document = xml::parse(sealed.as_bytes())?;
@@ -126,7 +128,8 @@ fn envelopes(folder: &Path) -> Result<Outcomes> {
     Ok(outcomes)
 }
 
-/// Each shipped kind whose schema lies in the folder: installed as a region does it, and its sample request judged.
+/// Installs the schema of each shipped kind that has one in the folder, as a region would, and validates the
+/// kind's sample request.
 fn modules(folder: &Path) -> Result<Outcomes> {
     let modules = PathBuf::from("ops/modules");
     let installed = tempfile::tempdir()?;
@@ -158,7 +161,7 @@ fn modules(folder: &Path) -> Result<Outcomes> {
     Ok(outcomes)
 }
 
-/// Another client's requests: ours with the same values must come to the same signed bytes.
+/// Checks that Okno produces the same signed bytes as another client's sample requests with the same values.
 fn samples(folder: &Path) -> Result<Outcomes> {
     let same = |path: &Path| -> Result<()> {
         let mut text = std::fs::read_to_string(path)?;
@@ -204,7 +207,7 @@ fn samples(folder: &Path) -> Result<Outcomes> {
     Ok(files(&folder.join("smev3-requests"))?.iter().map(|path| (name(path), same(path))).collect())
 }
 
-/// Another program's lines of payment codes: ours of the same values must be the same.
+/// Checks that Okno produces the same payment QR strings as another program for the same values.
 fn codes(folder: &Path) -> Result<Outcomes> {
     let same = |expected: &str| -> Result<()> {
         let mut pairs = expected.get("ST00012".len()..).context("no line")?.chars();

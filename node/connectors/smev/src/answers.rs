@@ -1,4 +1,5 @@
-//! What a message from SMEV means for a request of ours: an answer, a refusal, a provider's status, or SMEV's own.
+//! Interprets SMEV's messages about outbound requests: an answer, a refusal, a provider's status or SMEV's
+//! own status.
 
 use crate::{
     Connector, Later,
@@ -14,7 +15,7 @@ use okno_client::{
 use okno_data_kinds::Kind;
 use roxmltree::Node;
 
-/// Of SMEV's statuses, those after which no answer comes.
+/// The SMEV statuses after which no answer will come.
 const FINAL: &[&str] = &[
     "requestIsRejectedBySmev",
     "responseIsRejectedBySmev",
@@ -28,7 +29,7 @@ fn said(outcome: Outcome, summary: String) -> Answer {
 }
 
 impl Connector {
-    /// When this has succeeded, the cluster has the message. The inner error: an attachment is forged.
+    /// Records an answer or status in the cluster. The inner error means that an attachment is forged.
     pub(crate) async fn answer(&self, came: Came<'_, '_>) -> Result<Result<(), Wrong>, Later> {
         let (outside_id, answer_id) = (came.signed.original(), came.id.to_owned());
         let find = v1::FindMessage { outside_id: outside_id.clone(), answer_id: answer_id.clone() };
@@ -41,7 +42,7 @@ impl Connector {
         let unreadable = asked && read.is_err();
         let (mut effect, mut answer) =
             read.unwrap_or_else(|why| (Effect::Reject, said(Outcome::Refused, why)));
-        // That a message which has ended was delivered or queued is news to nobody.
+        // Ignore SMEV's progress statuses for requests that have ended or are unknown.
         if effect == Effect::Progress && came.signed.status().is_some() && (found.ended || !asked) {
             return Ok(Ok(()));
         }
@@ -59,7 +60,7 @@ impl Connector {
         (answer.message_id, answer.answer_id) = (outside_id.clone(), answer_id.clone());
         self.tell_of_lost(came, &answer).await?;
         if unreadable {
-            // The officer learns it from the request's end, the operator from here.
+            // The officer sees the request fail; parking the message informs the operator.
             self.park(&format!("unreadable:{answer_id}"), UNREADABLE, answer.clone(), came.reply).await?;
         }
         let text = answer.summary.clone();
@@ -76,7 +77,8 @@ impl Connector {
         Ok(Ok(()))
     }
 
-    /// `kind`: of the request; empty if there is none. An error: why it cannot be read.
+    /// Determines a message's effect on its request and the answer to display. `kind` is the request's data
+    /// kind, or empty if the request is unknown. The error explains why the message is unreadable.
     fn meaning(&self, came: Came<'_, '_>, kind: &str) -> Result<(Effect, Answer), String> {
         if let Some(status) = came.signed.status() {
             return Ok(of_smev(status));
@@ -118,7 +120,7 @@ fn of_smev(status: Node<'_, '_>) -> (Effect, Answer) {
         return (Effect::Progress, said(Outcome::Data, format!("Запрос в СМЭВ ({category}) {}", fault.text)));
     }
     let effect = match fault.reaction() {
-        // SMEV has taken this id, and would call the same bytes a repeat.
+        // SMEV has recorded this id and would reject the same bytes as a duplicate.
         Some(Reaction::Repeat | Reaction::Anew) => Effect::Again,
         Some(Reaction::Taken | Reaction::Ignore) => Effect::Progress,
         Some(Reaction::Operator) => Effect::Bury,
@@ -127,7 +129,7 @@ fn of_smev(status: Node<'_, '_>) -> (Effect, Answer) {
     (effect, said(Outcome::Refused, format!("{} ({category})", fault.told())))
 }
 
-/// That the authority knows nothing is an answer.
+/// Interprets `RequestRejected`. `NO_DATA` counts as a valid answer; anything else is a refusal.
 fn rejected(provided: Node<'_, '_>) -> (Effect, Answer) {
     let reasons: Vec<(String, String)> = xml::children(provided, "RequestRejected")
         .map(|one| {

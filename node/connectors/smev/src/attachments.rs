@@ -1,4 +1,4 @@
-//! Files that go with a request, and files that come with a message: within it, or by way of SMEV's FTP server.
+//! Attachments of outbound and inbound messages, sent either inside the message or through SMEV's FTP server.
 
 use crate::{
     Connector, Later, dsig,
@@ -23,20 +23,21 @@ use okno_signing::{Reason, streebog256};
 use roxmltree::Node;
 use std::time::Duration;
 
-/// Files of one message. With its envelopes and a large answer they are as many as a body of the channel may name.
+/// Limit on the attachments of one message. With the two envelopes and an oversized answer, this is the most
+/// files that a channel body may refer to.
 const ATTACHMENTS_MAX: usize = 29;
-/// Why a message is parked although it was taken.
+/// Reason code for parking an accepted message whose attachment could not be stored.
 const ATTACHMENT_MISSING: &str = "ATTACHMENT_MISSING";
-/// Characters of a file's name.
+/// Maximum length of a file name, in characters.
 const NAME_MAX: usize = 120;
 
-/// The last part of a path.
+/// Reduces a path to a safe file name.
 fn plain(name: &str) -> String {
     let name = xml::line(name.rsplit(['/', '\\']).next().unwrap_or_default(), NAME_MAX).replace('>', "_");
     if name.trim_matches('.').is_empty() { "file".to_owned() } else { name }
 }
 
-/// The entries of a list that an element may have.
+/// Returns the `entry` children of an element's optional `list` child.
 fn listed<'a, 'i>(node: Option<Node<'a, 'i>>, list: &'static str, entry: &'static str) -> Vec<Node<'a, 'i>> {
     node.and_then(|node| xml::child(node, list))
         .map(|list| xml::children(list, entry).collect())
@@ -48,7 +49,8 @@ impl Connector {
         Session { ftp, silence: Duration::from_millis(self.smev.answer_ms) }
     }
 
-    /// Fetches and signs the files of a request. If they go by FTP, they lie there afterwards.
+    /// Fetches and signs the attachments of a request, and uploads them to SMEV's FTP server if they are
+    /// large.
     pub(crate) async fn enclose(
         &self,
         carried: (&Message, &Work),
@@ -93,7 +95,7 @@ impl Connector {
         Ok(files)
     }
 
-    /// A file that the message names, of at most so many bytes.
+    /// Downloads a file that the message refers to, if it has at most `most` bytes.
     async fn fetch(
         &self,
         (message, work): (&Message, &Work),
@@ -123,7 +125,7 @@ impl Connector {
         Ok((content.file().clone(), bytes))
     }
 
-    /// Who has made a detached signature.
+    /// Verifies a detached signature and returns the signer's name, or the reason that it is invalid.
     async fn judge(&self, bytes: &[u8], signature: &[u8]) -> Result<Result<String, Reason>, Later> {
         match self.signer.verify_cms(bytes, signature).await {
             Ok(verified) => Ok(Ok(verified.name)),
@@ -132,7 +134,8 @@ impl Connector {
         }
     }
 
-    /// Stores the files that the signed headers of a message name. The inner error: one is not what was signed.
+    /// Stores the attachments listed in a message's signed headers. The inner error means that one differs
+    /// from what was signed.
     pub(crate) async fn unpack(
         &self,
         signed: Signed<'_, '_>,
@@ -145,7 +148,7 @@ impl Connector {
             let (name, bytes) = match xml::child(header, "contentId") {
                 Some(id) => match within(signed, &xml::text(id), parts) {
                     Ok(bytes) => (xml::text(id), Ok(bytes)),
-                    // Contents stand outside SMEV's signature: anybody on the way may have removed them.
+                    // SMEV's signature does not cover the contents, so they may have been removed in transit.
                     Err(why) => return Ok(Err(Wrong(why.to_owned()))),
                 },
                 None => self.by_ftp(signed, header, room).await?,
@@ -176,7 +179,8 @@ impl Connector {
         Ok(Ok(attachments))
     }
 
-    /// Parks the message for an operator as well, if one of its files is not stored: its envelope says where SMEV has that.
+    /// Also parks the message for an operator if an attachment was not stored; its envelope shows where SMEV
+    /// holds the file.
     pub(crate) async fn tell_of_lost(&self, came: Came<'_, '_>, answer: &Answer) -> Result<(), Later> {
         let Some(lost) = answer.attachments.iter().find(|one| one.file.is_empty()) else { return Ok(()) };
         let summary = format!("Вложение {} не сохранено: {}", lost.name, lost.fault);
@@ -184,7 +188,8 @@ impl Connector {
         self.park(&format!("attachment:{}", came.id), ATTACHMENT_MISSING, told, came.reply).await
     }
 
-    /// False: the bytes are not those that the header vouches for.
+    /// Verifies and uploads an attachment. Returns false if the bytes do not match the header's hash or
+    /// signature.
     async fn store(
         &self,
         header: Node<'_, '_>,
@@ -212,7 +217,7 @@ impl Connector {
         Ok(true)
     }
 
-    /// Name and bytes of the file that a header refers to.
+    /// Downloads the file that a header refers to from SMEV's FTP server, and returns its name and bytes.
     async fn by_ftp(
         &self,
         signed: Signed<'_, '_>,
@@ -237,7 +242,7 @@ impl Connector {
     }
 }
 
-/// The bytes of a file within the message: base64, or a part of MTOM.
+/// Returns the bytes of an attachment inside the message, from base64 or an MTOM part.
 fn within(signed: Signed<'_, '_>, id: &str, parts: &Parts) -> Result<Bytes, &'static str> {
     let contents = listed(Some(signed.holder), "AttachmentContentList", "AttachmentContent");
     let content = contents.into_iter().find(|content| xml::text_of(*content, "Id") == id);

@@ -1,14 +1,17 @@
-//! The bytes that are digested and signed. Both walks recurse: [`crate::xml::parse`] has bounded the depth.
+//! XML canonicalisation, which produces the bytes that are digested and signed. Both algorithms recurse;
+//! [`crate::xml::parse`] has bounded the depth.
 
 use crate::xml::{Wrong, wrong};
 use roxmltree::{NS_XML_URI, Node};
 use std::fmt::Write;
 
-/// UTF-16 units from which on, and in pieces of which, the reference's writer (Woodstox) treats a text differently.
+/// The length, in UTF-16 units, from which the reference implementation's writer (Woodstox) escapes text
+/// differently. It writes in chunks of `PIECE` units.
 const LONG_TEXT: usize = 12;
 const PIECE: usize = 512;
 
-/// An element after `urn://smev-gov-ru/xmldsig/transform`. Exclusive canonicalisation before it changes no byte of the result.
+/// Applies `urn://smev-gov-ru/xmldsig/transform` to an element. Exclusive canonicalisation beforehand would
+/// not change the result.
 pub fn transform(element: Node<'_, '_>) -> Result<String, Wrong> {
     let mut walk =
         Transform { out: String::with_capacity(element.range().len() + 256), scope: Vec::new(), last: 0 };
@@ -109,7 +112,7 @@ impl<'a> Transform<'a> {
     }
 }
 
-/// `="…"`, with these references for tab, line feed and carriage return.
+/// Appends an attribute value as `="…"`, using the given references for tab, line feed and carriage return.
 fn value(out: &mut String, value: &str, [tab, feed, back]: [&str; 3]) {
     out.push_str("=\"");
     for letter in value.chars() {
@@ -126,7 +129,7 @@ fn value(out: &mut String, value: &str, [tab, feed, back]: [&str; 3]) {
     out.push('"');
 }
 
-/// An element after Exclusive XML Canonicalization 1.0, without comments. `inclusive`: the `PrefixList`.
+/// Applies Exclusive XML Canonicalization 1.0, without comments. `inclusive` is the `PrefixList`.
 pub fn exclusive(element: Node<'_, '_>, inclusive: &str) -> String {
     let inclusive: Vec<&str> =
         inclusive.split_whitespace().map(|prefix| if prefix == "#default" { "" } else { prefix }).collect();
@@ -135,14 +138,15 @@ pub fn exclusive(element: Node<'_, '_>, inclusive: &str) -> String {
     out
 }
 
-/// `rendered`: prefixes that the output has declared around this element, the nearest last.
+/// Writes one element canonically. `rendered` holds the prefixes already declared by its ancestors in the
+/// output, innermost last.
 fn exclusive_element<'a>(
     element: Node<'a, '_>,
     inclusive: &[&'a str],
     rendered: &mut Vec<(&'a str, &'a str)>,
     out: &mut String,
 ) {
-    // The tree has forgotten which prefix was written; the source has not.
+    // The parsed tree has no prefixes, so take them from the source text.
     let source: &'a str = element.document().input_text();
     let written_at =
         |at: usize| source[at..].split([' ', '\t', '\r', '\n', '/', '>', '=']).next().unwrap_or_default();

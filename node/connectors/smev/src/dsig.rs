@@ -1,5 +1,5 @@
-//! XML signatures as SMEV wants them: one reference, to one element, with fixed transforms. The curve's arithmetic and the
-//! judgement of certificates are the signer's.
+//! XML signatures in SMEV's profile: one reference to one element, with fixed transforms. The signer does the
+//! cryptography and validates certificates.
 
 use crate::{
     canonical,
@@ -16,7 +16,7 @@ const TRANSFORM: &str = "urn://smev-gov-ru/xmldsig/transform";
 /// Both are followed by `256` or `512`.
 const SIGNATURE_METHOD: &str = "urn:ietf:params:xml:ns:cpxmlsec:algorithms:gostr34102012-gostr34112012-";
 const DIGEST_METHOD: &str = "urn:ietf:params:xml:ns:cpxmlsec:algorithms:gostr34112012-";
-/// Bytes of a `ds:Signature`; a real one has about 5,000.
+/// Size limit of a `ds:Signature`; a real one has about 5,000 bytes.
 const SIGNATURE_BYTES_MAX: usize = 64 * 1024;
 
 /// The canonical `SignedInfo` for an element that has an `Id`.
@@ -35,7 +35,7 @@ pub fn signed_info(element: Node<'_, '_>) -> Result<String, Wrong> {
     ))
 }
 
-/// A whole `ds:Signature`. `value`: s‖r over `signed_info`; `certificate`: DER.
+/// Builds a `ds:Signature`. `value` is s‖r over `signed_info`, and `certificate` is DER.
 pub fn signature(signed_info: &str, value: &[u8], certificate: &[u8]) -> String {
     format!(
         "<ds:Signature xmlns:ds=\"{DSIG}\">{signed_info}<ds:SignatureValue>{}</ds:SignatureValue><ds:KeyInfo><ds:X509Data>\
@@ -45,18 +45,20 @@ pub fn signature(signed_info: &str, value: &[u8], certificate: &[u8]) -> String 
     )
 }
 
-/// A signature whose digest is that of the right element. Whether it was made by the certificate's key is yet to be asked.
+/// A signature whose digest matches the expected element, but whose value and certificate are not yet
+/// verified.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Claim {
-    /// Canonical.
+    /// The canonical form of `SignedInfo`.
     pub signed_info: String,
     pub value: Vec<u8>,
-    /// DER.
+    /// The signer's certificate, in DER.
     pub certificate: Vec<u8>,
 }
 
-/// Reads the one `ds:Signature` within `holder` as a signature over `element`. The caller finds that element by its place, and
-/// reads no other: a reference is never followed, so nothing can be moved or wrapped.
+/// Reads the only `ds:Signature` in `holder` and checks its digest against `element`. The caller locates that
+/// element by position and reads no other. References are never followed, which prevents signature wrapping
+/// attacks.
 pub fn claim(holder: Node<'_, '_>, element: Node<'_, '_>) -> Result<Claim, Wrong> {
     let signature = only(holder, "Signature")?;
     if signature.tag_name().namespace() != Some(DSIG) || signature.range().len() > SIGNATURE_BYTES_MAX {
@@ -109,7 +111,8 @@ fn algorithm<'a>(node: Node<'a, '_>) -> &'a str {
 }
 
 impl Claim {
-    /// Whose signature it is, or why it is nobody's. The outer error: the signer has not said, ask again.
+    /// Verifies the signature with the signer. The inner error means that it is invalid; the outer one, that
+    /// the signer gave no result and the call should be retried.
     pub async fn verify(&self, signer: &Signer) -> Result<Result<Verified, Wrong>, okno_signing::Error> {
         match signer.verify_raw(&self.certificate, self.signed_info.as_bytes(), &self.value).await {
             Ok(verified) => Ok(Ok(verified)),
@@ -119,7 +122,7 @@ impl Claim {
     }
 }
 
-/// Why a signature does not hold, with the signer's word for it.
+/// Explains in Russian why a signature is invalid, with the signer's reason code.
 pub(crate) fn in_russian(reason: okno_signing::Reason) -> String {
     use okno_signing::Reason;
     let why = match reason {

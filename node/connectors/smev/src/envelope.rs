@@ -1,4 +1,4 @@
-//! What we send: each operation as the element that is signed, and the envelope around it.
+//! Builds outbound SMEV messages: the signed element of each operation and the SOAP envelope around it.
 
 use crate::{
     dsig,
@@ -11,24 +11,24 @@ pub const SOAP: &str = "http://schemas.xmlsoap.org/soap/envelope/";
 /// All of SMEV's own namespaces begin so.
 pub const TYPES: &str = "urn://x-artefacts-smev-gov-ru/services/message-exchange/types/";
 
-/// What all envelopes of a connector share.
+/// Builds operations, using the settings common to all of a connector's envelopes.
 #[derive(Debug, Clone, Copy)]
 pub struct Writer<'a> {
-    /// Of SMEV's namespaces, such as `1.3`.
+    /// The version of SMEV's namespaces, such as `1.3`.
     pub version: &'a str,
-    /// Empty: the system has one node.
+    /// The `NodeID` of this system; empty if it has only one node.
     pub node_id: &'a str,
 }
 
 /// An operation that lacks its signature.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Unsigned {
-    /// Such as `SendRequest`.
+    /// The operation's name, such as `SendRequest`.
     pub operation: &'static str,
     version: String,
-    /// Declares all its namespaces.
+    /// The element to sign, which declares all its namespaces.
     element: String,
-    /// Stands between it and the signature.
+    /// The attachment contents, placed between the element and the signature.
     contents: String,
 }
 
@@ -36,7 +36,7 @@ pub struct Unsigned {
 #[derive(Debug, Clone, Default)]
 pub struct Request<'a> {
     pub id: &'a str,
-    /// XML of one element.
+    /// The primary content: the XML of one element.
     pub content: &'a str,
     /// XML of a `ds:Signature`; may be empty.
     pub personal_signature: &'a str,
@@ -50,7 +50,7 @@ pub struct Request<'a> {
 pub struct Attached {
     pub name: String,
     pub media_type: String,
-    /// Detached CMS.
+    /// A detached CMS signature over the file.
     pub signature: Vec<u8>,
     pub way: Way,
 }
@@ -59,17 +59,17 @@ pub struct Attached {
 #[derive(Debug, Clone)]
 pub enum Way {
     Within(Vec<u8>),
-    /// It lies in the folder `uuid` of SMEV's FTP server.
+    /// The file is stored in the folder `uuid` on SMEV's FTP server.
     Ftp {
         uuid: String,
         digest: [u8; 32],
     },
 }
 
-/// What we say to a request.
+/// Okno's response to an inbound request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Response {
-    /// XML of one element.
+    /// The primary content: the XML of one element.
     Content(String),
     /// One of SMEV's four codes, and a description.
     Rejected(&'static str, String),
@@ -97,7 +97,7 @@ fn element(name: &str, text: &str) -> String {
     holding(name, &escaped(text))
 }
 
-/// Nothing, if there is nothing to hold.
+/// Wraps XML in an element, or returns an empty string if the XML is empty.
 fn holding(name: &str, xml: &str) -> String {
     if xml.is_empty() { String::new() } else { format!("<{name}>{xml}</{name}>") }
 }
@@ -153,7 +153,7 @@ impl Writer<'_> {
         }
     }
 
-    /// `to`: the request's `ReplyTo`.
+    /// Builds a `SendResponse`. `to` is the request's `ReplyTo`.
     pub fn response(&self, id: &str, to: &str, response: &Response) -> Unsigned {
         let said = match response {
             Response::Content(content) => holding("b:MessagePrimaryContent", content),
@@ -187,7 +187,8 @@ fn declarations(version: &str) -> String {
     format!(r#"xmlns:t="{TYPES}{version}" xmlns:b="{TYPES}basic/{version}""#)
 }
 
-/// An `xs:ID` that keeps as much of the name as it can: the header of a file within a message has no other place for it.
+/// Builds an `xs:ID` that preserves as much of the file name as possible, because an inline attachment's
+/// header has no name field.
 fn content_id(place: u32, name: &str) -> String {
     let fits =
         |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-' | 'А'..='я' | 'Ё' | 'ё');
@@ -203,7 +204,7 @@ impl Unsigned {
         self.element.len()
     }
 
-    /// What the signer is to sign.
+    /// Returns the canonical `SignedInfo` for the signer to sign.
     pub fn signed_info(&self) -> Result<String, Wrong> {
         dsig::signed_info(xml::parse(self.element.as_bytes())?.root_element())
     }

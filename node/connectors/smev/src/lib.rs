@@ -1,14 +1,10 @@
-//! The connector to SMEV 3 (docs/operator/smev.md). It keeps nothing itself: ids, envelopes and the right to poll are the channel's.
-//!
-//! - Pure: [`xml`] bounded reading · [`canonical`] what is digested · [`dsig`] signatures · [`ids`] · [`envelope`] what we send ·
-//!   [`received`] what comes · [`fault`] the table of faults · [`mtom`]
-//! - Ways out: `http`, `ftp`, `soap` (one signed call), `keep` (bodies and files for the cluster)
-//! - Work: `send` (a request leaves) · `poll` (the queues) · `take` (what they bring) · `answers` · `provide` · `attachments`
+//! The connector to SMEV 3, the inter-agency message bus (docs/operator/smev.md). It is stateless: message
+//! ids, envelopes and the polling lease are stored in the channel.
 //!
 //! Invariants:
-//! - nothing is sent before the cluster has its id and bytes;
-//! - nothing is acknowledged before the cluster has its bytes;
-//! - only the element whose signature was checked is read.
+//! - Nothing is sent before the cluster has its id and bytes.
+//! - Nothing is acknowledged before the cluster has its bytes.
+//! - Only the element whose signature was verified is read.
 
 mod answers;
 mod attachments;
@@ -38,11 +34,11 @@ use settings::{Ftp, Smev};
 use std::{sync::Arc, time::Duration};
 use tokio_util::sync::CancellationToken;
 
-/// Bytes from which on work on a message is not done on a network thread.
+/// Message size from which processing must not block the async runtime.
 const HEAVY_BYTES: usize = 128 * 1024;
-/// Between two looks whether the channel takes notes yet.
+/// Interval between checks of whether the channel accepts notes yet.
 const READY_PAUSE: Duration = Duration::from_secs(1);
-/// Looks for each line in the log.
+/// Number of failed readiness checks per log line.
 const READY_LOOKS: u32 = 60;
 
 /// All that the tasks of the connector share.
@@ -58,7 +54,8 @@ pub struct Connector {
     http: http::Http,
 }
 
-/// It cannot be done now, and may later. For people, in Russian; it names no contents.
+/// A temporary failure; the operation may succeed later. The message is in Russian, for users, and includes
+/// no message contents.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{0}")]
 struct Later(String);
@@ -81,7 +78,7 @@ impl From<okno_signing::Error> for Later {
     }
 }
 
-/// Work whose time grows with `bytes`: heartbeats must go on meanwhile.
+/// Runs work proportional to `bytes`. Large work uses `block_in_place`, so that heartbeats continue.
 fn heavy<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
     if bytes < HEAVY_BYTES { work() } else { tokio::task::block_in_place(work) }
 }
@@ -102,7 +99,8 @@ impl Connector {
         })
     }
 
-    /// Asks the signer whether our key signs and its certificate holds; says whose it is. Sends nothing to SMEV.
+    /// Checks with the signer that our key signs and its certificate is valid, and returns the certificate's
+    /// subject. Sends nothing to SMEV.
     pub async fn check(&self) -> anyhow::Result<String> {
         let probe = b"okno-smev --check";
         let certificate = self.signer.certificate(&self.key).await?;
@@ -123,7 +121,8 @@ impl Connector {
         );
     }
 
-    /// Waits until the channel is there, names us, and the cluster's feature level allows notes.
+    /// Waits until the channel exists and admits this connector, and the cluster's feature level allows
+    /// notes.
     async fn ready(&self) {
         let probe = v1::message_note::Said::Find(v1::FindMessage::default());
         let mut looks = 0_u32;

@@ -1,12 +1,12 @@
-//! Mail through the region's server: one connection for one letter, bounded in time.
+//! Sends e-mail through the region's SMTP server, with one time-limited connection per message.
 //!
-//! | The server | Verdict |
+//! | Server response | Verdict |
 //! |---|---|
-//! | takes the letter | complete |
-//! | 5xx to the recipient or to the letter | reject |
-//! | 5xx that is about us (greeting, password, sender, relaying); 4xx; no connection, no STARTTLS, a wrong certificate, silence | fail |
+//! | accepts the message | complete |
+//! | 5xx to the recipient or the message | reject |
+//! | 5xx about the sender (greeting, password, address, relaying); 4xx; no connection or STARTTLS; an invalid certificate; a timeout | fail |
 //!
-//! The commands are given one by one, for lettre's transport does not say which of them was refused.
+//! The commands are sent one by one, because lettre's transport does not report which one was refused.
 
 use super::{Letter, SAID_MAX, Taken, authorities, line, secret, time};
 use crate::{https::exchange::certificates, message::Verdict};
@@ -33,9 +33,9 @@ use std::{
 };
 use tokio::time::timeout;
 
-/// A server that has taken the letter need not say goodbye.
+/// Time limit for QUIT, whose outcome does not matter once the message is accepted.
 const QUIT_WITHIN: Duration = Duration::from_secs(2);
-/// Characters of the sender's name.
+/// Maximum length of the sender's name, in characters.
 const NAME_MAX: usize = 100;
 
 #[derive(Deserialize)]
@@ -58,7 +58,7 @@ pub(super) struct SmtpV1 {
 #[derive(Clone, Copy, PartialEq, Eq, Default, Deserialize)]
 #[serde(rename_all = "lowercase")]
 enum Security {
-    /// Required: a server that does not offer it gets nothing.
+    /// STARTTLS is mandatory; nothing is sent to a server that does not offer it.
     #[default]
     Starttls,
     Tls,
@@ -68,7 +68,7 @@ enum Security {
 pub(super) struct Smtp {
     host: String,
     port: u16,
-    /// From the first byte on, or after STARTTLS.
+    /// Parameters for implicit TLS. `starttls` is set instead for STARTTLS.
     tls: Option<TlsParameters>,
     starttls: Option<TlsParameters>,
     credentials: Option<Credentials>,
@@ -136,7 +136,8 @@ impl Smtp {
         Ok(taken)
     }
 
-    /// No name stands beside the recipient's address: what people type comes into the subject and the text alone.
+    /// Builds the e-mail. The recipient has no display name, so user input appears only in the subject and
+    /// the text.
     fn compose(&self, letter: &Letter, to: &Address) -> Result<Vec<u8>, lettre::error::Error> {
         let id: String =
             letter.id.chars().filter(|one| one.is_ascii_alphanumeric() || ".-".contains(*one)).collect();
@@ -146,9 +147,9 @@ impl Smtp {
             .from(self.from.clone())
             .to(to.clone().into())
             .subject(&letter.subject)
-            // The same with every attempt: mail programs show a letter that came twice once.
+            // The id is the same in every attempt, so mail programs hide duplicates.
             .message_id(Some(format!("<{id}@{}>", self.from.email.domain())))
-            // No answers of those who are on leave (RFC 3834).
+            // Suppress automatic out-of-office replies (RFC 3834).
             .raw_header(HeaderValue::new(automatic, "auto-generated".to_owned()));
         if let Some(reply_to) = &self.reply_to {
             builder = builder.reply_to(reply_to.clone().into());
@@ -157,7 +158,7 @@ impl Smtp {
             SinglePart::builder().header(ContentType::TEXT_PLAIN).header(ContentTransferEncoding::Base64);
         let text = text.body(format!("{}\n", letter.text));
         let Some(file) = &letter.attachment else { return Ok(builder.singlepart(text)?.formatted()) };
-        // As base64 whatever it holds: a mail server may change the ends of lines in anything else.
+        // Always use base64, because a mail server may change line endings in other encodings.
         let content = Body::new_with_encoding(file.content.clone(), ContentTransferEncoding::Base64);
         let content = content.unwrap_or_else(Body::new);
         let media_type = ContentType::parse(&file.media_type).unwrap_or(ContentType::TEXT_PLAIN);
@@ -203,7 +204,7 @@ impl Smtp {
     }
 }
 
-/// With its domain in the form of DNS, so that `anna@пример.рф` needs nothing special of a server.
+/// Parses an address and converts its domain to Punycode, so that `anna@пример.рф` needs no server extension.
 fn address(text: &str) -> Option<Address> {
     let (user, domain) = text.rsplit_once('@')?;
     if user
@@ -219,8 +220,9 @@ fn said(what: &str, error: &Error) -> String {
     format!("SMTP, {what}: {}", line(&error.to_string(), SAID_MAX))
 }
 
-/// Servers put off to the recipient what they have against the sender: signing in (RFC 4954), policy (5.7.x of RFC 3463), and
-/// relaying, for which some have no code.
+/// Maps an SMTP error to a verdict. Servers often report problems with the sender only at the recipient step,
+/// so these are retried: authentication (RFC 4954), policy (5.7.x of RFC 3463) and relaying, which may have
+/// no code.
 fn judge(what: &str, error: &Error) -> Verdict {
     let reason = said(what, error);
     let code = error.status().map(|code| code.to_string()).unwrap_or_default();
@@ -230,7 +232,8 @@ fn judge(what: &str, error: &Error) -> Verdict {
         || words
             .iter()
             .any(|word| ["5.7.", "relay", "sender", "authenticat"].iter().any(|sign| word.starts_with(sign)));
-    // No such mailbox, no such host, no address: whatever else it says ("unknown in relay recipient table").
+    // An unknown mailbox or host, or a bad address, is permanent whatever the text says ("unknown in relay
+    // recipient table").
     let about_them = words.iter().any(|word| ["5.1.1", "5.1.2", "5.1.3"].contains(word));
     if error.is_permanent() && (about_them || !about_us) {
         Verdict::reject(reason)

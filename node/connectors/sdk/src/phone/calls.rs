@@ -1,8 +1,9 @@
-//! Calls to applicants, by Asterisk's call files (its `pbx/pbx_spool.c`): a file that is moved into `outgoing` is dialled once,
-//! and then moved to `outgoing_done` with a last line that says whether somebody answered.
+//! Calls applicants through Asterisk's call files (its `pbx/pbx_spool.c`). A file moved into `outgoing` is
+//! dialled once, then moved to `outgoing_done` with a last line that records whether the call was answered.
 //!
-//! A file is named after its message and attempt, so that a connector that begins anew finds the call that is under way. One
-//! that Asterisk has not taken up is taken back: it would be dialled whenever Asterisk is there again, also at night.
+//! A file is named after its message and attempt, so a restarted connector finds the call in progress. A file
+//! that Asterisk has not picked up is removed, because it would otherwise be dialled whenever Asterisk
+//! returns, even at night.
 
 use super::prompts::Speech;
 use crate::message::{Handler, Message, Verdict, Work};
@@ -18,9 +19,9 @@ use std::{
 use tokio::time::Instant;
 
 const LOOK_EVERY: Duration = Duration::from_millis(200);
-/// Asterisk takes a file up at once, if it runs.
+/// Time limit for Asterisk to pick up a file, which it does at once if it is running.
 const TAKEN_WITHIN: Duration = Duration::from_secs(20);
-/// Ringing and saying it twice take a minute and a half.
+/// Time limit for a call. Ringing and playing the message twice take a minute and a half.
 const ENDED_WITHIN: Duration = Duration::from_secs(240);
 const RING_SECONDS: u32 = 40;
 
@@ -36,14 +37,14 @@ const fn tries() -> u32 {
     3
 }
 
-/// See the module.
+/// The handler that places each call through Asterisk's spool folder.
 pub struct Dialler {
     spool: PathBuf,
     /// Attempts after which a call that nobody takes is given up.
     tries: u32,
 }
 
-/// What a case orders.
+/// The body of a call message: the number, the occasion and the case's facts.
 #[derive(Deserialize)]
 struct Order {
     to: String,
@@ -52,7 +53,7 @@ struct Order {
 }
 
 impl Order {
-    /// `None`: it is nothing that could be dialled and said.
+    /// Renders the call file. Returns `None` if the number or the occasion is invalid.
     fn call_file(&self) -> Option<String> {
         let digits = self
             .to
@@ -71,7 +72,7 @@ impl Order {
 struct Placed(PathBuf);
 
 impl Placed {
-    /// It lies there, and Asterisk has not begun to dial.
+    /// Returns true if the file exists and Asterisk has not started dialling.
     fn waits(&self) -> bool {
         fs::read_to_string(&self.0).is_ok_and(|text| !text.contains("StartRetry:"))
     }
@@ -107,7 +108,8 @@ impl Dialler {
         Ok(Self { spool, tries })
     }
 
-    /// Asterisk's word for how the call ended; `None`: it has none in time. The files are small, and on this machine.
+    /// Places a call and returns Asterisk's final status, or `None` on timeout. Blocking I/O is fine, because
+    /// the files are small and local.
     async fn dial(&self, name: &str, text: &str) -> io::Result<Option<String>> {
         let [draft, placed, done] =
             ["tmp", "outgoing", "outgoing_done"].map(|folder| self.spool.join(folder).join(name));
@@ -132,7 +134,7 @@ impl Dialler {
     }
 }
 
-/// A fault of the exchange says nothing about the applicant, so it is none of their `tries`.
+/// Postpones a call after a PBX failure, which does not count against the applicant's `tries`.
 fn not_rung(reason: &str) -> Verdict {
     Verdict::Postpone(v1::PostponeMessage { reason: reason.to_owned(), ..Default::default() })
 }
@@ -144,7 +146,7 @@ impl Handler for Dialler {
             return Verdict::reject("the message is no order of a call");
         };
         let attempt = message.failed_attempts.saturating_add(1);
-        // Not the whole id: the case's would give away the code of its receipt.
+        // Omit part of the id, because the full case id would reveal its receipt code.
         let id: String = message.id.chars().filter(char::is_ascii_alphanumeric).skip(8).take(64).collect();
         // Officers read these words in the case.
         match self.dial(&format!("okno-{id}-{attempt}.call"), &text).await.as_ref().map(Option::as_deref) {

@@ -1,7 +1,8 @@
-//! The dial plan's way to `okno.v1.TelephoneService`: Asterisk's `CURL()` speaks HTTP, not gRPC.
+//! An HTTP adapter from the dial plan to `okno.v1.TelephoneService`, because Asterisk's `CURL()` cannot use
+//! gRPC.
 //!
-//! `POST /case` and `POST /cases` take a form, and answer one line, `result|recordings`: what the plan does next, and what it
-//! plays first. Nothing is remembered between two requests, and no digit that was keyed is logged.
+//! `POST /case` and `POST /cases` take a form and return one line, `result|recordings`: the dial plan's next
+//! step and the recordings to play first. The server is stateless and never logs keyed digits.
 
 use super::prompts::Speech;
 use anyhow::{Context as _, Result};
@@ -21,9 +22,10 @@ use tokio::{
 
 /// A form has five short fields.
 const FORM_BYTES_MAX: usize = 1_024;
-/// Callers who wait for the cluster at a time; further ones are told to call later.
+/// Limit on callers waiting for the cluster at once; others are asked to call later.
 const ASKING_MAX: usize = 256;
-/// Longer silence makes a caller hang up. The dial plan waits a little longer.
+/// Time limit for the cluster's response, after which a caller would hang up. The dial plan waits slightly
+/// longer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(6);
 
 struct Menu {
@@ -31,7 +33,7 @@ struct Menu {
     room: Semaphore,
 }
 
-/// What the plan does next: `told`, `choose`, `again`, `stop` or `away`; and what it plays first.
+/// The dial plan's next step (`told`, `choose`, `again`, `stop` or `away`) and the recordings to play first.
 type Said = (&'static str, Speech);
 
 fn line((result, speech): Said) -> String {
@@ -76,7 +78,7 @@ impl Menu {
     }
 }
 
-/// `caller`, `call`, `number`, `code`.
+/// Serves the status of one case by its receipt. The form has `caller`, `call`, `number` and `code`.
 async fn case(State(menu): State<Arc<Menu>>, body: Bytes) -> String {
     let form = Form::of(&body);
     let receipt = Some(v1::Receipt { number: form.get("number"), code: form.get("code") });
@@ -84,7 +86,8 @@ async fn case(State(menu): State<Arc<Menu>>, body: Bytes) -> String {
     line(answer.map_or_else(|said| said, |answer| ("told", Speech::state(&answer.case.unwrap_or_default()))))
 }
 
-/// `caller`, `call`, `code`; `key` once the caller has chosen.
+/// Serves the caller's own cases. The form has `caller`, `call` and `code`, and `key` once the caller has
+/// chosen a case.
 async fn cases(State(menu): State<Arc<Menu>>, body: Bytes) -> String {
     let form = Form::of(&body);
     let request = v1::ListCallerCasesRequest { read: None, caller: form.caller(), code: form.get("code") };
@@ -100,7 +103,7 @@ async fn cases(State(menu): State<Arc<Menu>>, body: Bytes) -> String {
     })
 }
 
-/// Serves until SIGTERM or SIGINT; with `check` it ends once all is ready.
+/// Serves until SIGTERM or SIGINT. With `check`, it returns as soon as setup has succeeded.
 pub fn serve(client: okno_client::Settings, listen: SocketAddr, check: bool) -> Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.context("starting the network")?.block_on(async {

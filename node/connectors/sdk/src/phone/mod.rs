@@ -1,9 +1,9 @@
-//! `okno-phone`: what runs beside an Asterisk exchange (R-I13, `docs/administrator/telephone.md`). It knows neither SIP nor sound: it says
-//! which recordings to play.
+//! `okno-phone`, which runs beside an Asterisk PBX (R-I13, `docs/administrator/telephone.md`). It handles
+//! neither SIP nor audio; it only chooses the recordings to play.
 //!
-//! - [`menu`] answers the dial plan over HTTP · [`calls`] has applicants called · [`prompts`] which recordings say what
-//!
-//! One process does one of the two, each with a certificate of its own: what strangers talk to has the call centre's few rights.
+//! A process either answers the dial plan's HTTP requests ([`menu`]) or places calls to applicants
+//! ([`calls`]). Each has its own certificate, so that the part exposed to callers has only the call centre's
+//! limited rights.
 
 pub mod calls;
 pub mod menu;
@@ -29,13 +29,13 @@ struct MenuV1 {
     listen: SocketAddr,
 }
 
-/// What a file asks for.
+/// The settings of `okno-phone`, in one of its two modes.
 pub enum Settings {
     Menu { client: okno_client::Settings, listen: SocketAddr },
     Calls { attachment: Attachment, dialler: calls::Dialler },
 }
 
-/// Reads and checks a file; says what is wrong and where.
+/// Reads and validates a settings file. Errors name the file and the key.
 pub fn load(path: &Path) -> Result<Settings> {
     let read = || {
         let file: FileV1 = toml::from_str(&okno_client::text::read_text(path, FILE_MAX)?)?;

@@ -1,10 +1,11 @@
-//! Which recordings say what. Those under `okno/` are listed in `ops/telephone/prompts.txt`; `digits/` come with Asterisk.
+//! Composes spoken messages from recordings. Those under `okno/` are listed in `ops/telephone/prompts.txt`;
+//! `digits/` come with Asterisk.
 //!
-//! Invariant: a name is made of fixed words and of digits, never of what somebody has typed.
+//! Invariant: a recording's name consists only of fixed words and digits, never of user input.
 
 use okno_client::v1::{CaseOutcome, CaseState, TelephoneCase};
 
-/// Last digits by which a caller tells cases apart.
+/// Number of final digits of a case number that are read out.
 const ENDING: usize = 4;
 /// The occasions of notices.
 const OCCASIONS: [&str; 11] = [
@@ -21,7 +22,7 @@ const OCCASIONS: [&str; 11] = [
     "withdrawn",
 ];
 
-/// Recordings in their order.
+/// A spoken message: a sequence of recording names.
 #[derive(Debug, Default)]
 pub struct Speech(Vec<String>);
 
@@ -40,7 +41,7 @@ impl Speech {
         self
     }
 
-    /// «Дело с номером, который оканчивается на …»
+    /// Appends the last digits of a case number: «Дело с номером, который оканчивается на …».
     fn case(self, number: &str) -> Self {
         match number.get(number.len().saturating_sub(ENDING)..) {
             Some(ending) if !ending.is_empty() => self.then("case-ending").digits(ending),
@@ -48,7 +49,8 @@ impl Speech {
         }
     }
 
-    /// The words that lead to a day, and the day, written as 2026-03-16 or 16.03.2026; nothing if it is none.
+    /// Appends the recording `words` and a date written as 2026-03-16 or 16.03.2026. Appends nothing if the
+    /// date is invalid.
     fn until(self, words: &'static str, day: &str) -> Self {
         let parts: Vec<u16> = day.split(['-', '.']).map_while(|part| part.parse().ok()).collect();
         let ([2000..=9999, month @ 1..=12, day @ 1..=31] | [day @ 1..=31, month @ 1..=12, 2000..=9999]) =
@@ -61,7 +63,7 @@ impl Speech {
         speech
     }
 
-    /// How a case stands.
+    /// Composes the status of a case.
     pub fn state(case: &TelephoneCase) -> Self {
         let speech = Self::default().case(&case.number);
         let due = |name| match &case.deadline {
@@ -89,7 +91,7 @@ impl Speech {
         if words == "overdue" { speech.then(words) } else { speech.until(words, day) }
     }
 
-    /// Which key chooses which case; at most nine.
+    /// Composes a menu that assigns a key to each of at most nine cases.
     pub fn choice(cases: &[TelephoneCase], more: bool) -> Self {
         let first = if more { Self::of("more-cases") } else { Self::default() };
         (1..=9).zip(cases).fold(first, |speech, (key, case)| {
@@ -97,7 +99,7 @@ impl Speech {
         })
     }
 
-    /// What a call to the applicant says. `None`: no such occasion.
+    /// Composes the message of a call to an applicant. Returns `None` for an unknown occasion.
     pub fn news(occasion: &str, number: &str, until: &str) -> Option<Self> {
         let occasion = OCCASIONS.into_iter().find(|known| *known == occasion)?;
         let mut speech = Self::default().case(number);
@@ -108,7 +110,7 @@ impl Speech {
         ))
     }
 
-    /// As `Playback` and `Read` take them.
+    /// Joins the recording names with `&`, as `Playback` and `Read` expect.
     pub fn list(&self) -> String {
         self.0.join("&")
     }

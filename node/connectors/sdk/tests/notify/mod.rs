@@ -11,7 +11,7 @@ const MAIL: &str = include_str!("../../../../../ops/notices/mail.toml");
 const SMS: &str = include_str!("../../../../../ops/notices/sms.toml");
 const ID: &str = "0198c0de-0000-7000-8000-000000000001.n1";
 const KEY: &str = "made-up/key+1";
-/// A name that would be more than a name, if anybody let it.
+/// A name that attempts injection into URLs, templates, mail headers and SMTP.
 const NAME: &str = "Образцова \"Анна\" &to=1 {secret} {{ 2 }}\r\nBcc: other@example.test\r\n.\r\nQUIT";
 
 /// A shipped file with some keys changed; those with an empty value are left out.
@@ -119,7 +119,7 @@ async fn only_what_will_never_do_is_rejected() {
     is(&send(&good, "mail", "anna@example.test", "{{ passport }}").await, "reject", "template");
     is(&send(&good, "sms", "+79000000000", "Готово").await, "reject", "sends mail");
 
-    // What an administrator can mend loses no notice.
+    // Errors that an administrator can fix are retried, so no notice is lost.
     let anna = "anna@example.test";
     is(&to(&mailer(&exim, "another", &[]), anna).await, "fail", "535");
     let unsigned = mailer(&exim, "-", &[("user", ""), ("password_file", ""), ("security", "'none'")]);
@@ -227,7 +227,7 @@ async fn a_gateway_is_believed_by_its_certificate() {
             let _over = tokio::io::copy_bidirectional(&mut outer, &mut inner).await;
         }
     });
-    // The system's authorities do not know it: it learns neither the key nor the number.
+    // The system CAs do not trust this gateway, so it receives neither the key nor the number.
     let stranger = connector(SMS, KEY, &[("url", &url)]).expect("the system has authorities");
     is(&stranger.trial("+79000000000").await, "fail", "certificate");
     assert!(gateway.asked().is_empty());

@@ -1,5 +1,5 @@
-//! The other side of notices, on loopback: Debian's Exim, which delivers into a temporary folder and nowhere else, and a gateway
-//! for text messages. The tests of whole clusters use them, too.
+//! Loopback servers that receive notices: Debian's Exim, which delivers only into a temporary folder, and a
+//! fake SMS gateway. The end-to-end tests use them too.
 
 #![allow(dead_code, reason = "three programs of tests take what each needs")]
 
@@ -22,7 +22,8 @@ const SOON: Duration = Duration::from_secs(60);
 /// `nobody`: Exim delivers nothing as root.
 const NOBODY: u32 = 65_534;
 
-/// It takes mail for `example.test` and `пример.test` from who has signed in over TLS. `gone@` and `moved@` are unknown, `busy@` is put off.
+/// An Exim server that accepts mail for `example.test` and `пример.test` from senders authenticated over TLS.
+/// `gone@` and `moved@` are unknown, and `busy@` is deferred.
 pub struct Exim {
     process: Child,
     folder: tempfile::TempDir,
@@ -124,7 +125,7 @@ PLAIN:
         ["stderr", "mainlog", "paniclog"].map(read).concat()
     }
 
-    /// Waits until so many letters are delivered, and gives all there are.
+    /// Waits until at least `count` e-mails are delivered and returns them all.
     pub async fn letters(&self, count: usize) -> Vec<Letter> {
         let began = Instant::now();
         loop {
@@ -147,12 +148,12 @@ impl Drop for Exim {
     }
 }
 
-/// As it lies in the mailbox.
+/// A raw e-mail as stored in the mailbox.
 #[derive(Debug)]
 pub struct Letter(pub String);
 
 impl Letter {
-    /// A header's value, or with "" the text, as Python's mail library reads it: a reader that is not ours.
+    /// Returns a header's value, or the text for "", as parsed by Python's independent mail library.
     pub fn read(&self, header: &str) -> String {
         let script = "import email, email.policy, os, sys\n\
             letter = email.message_from_bytes(os.fsencode(sys.argv[1]), policy=email.policy.default)\n\
@@ -172,7 +173,7 @@ pub struct Asked {
     pub body: String,
 }
 
-/// A gateway that answers as it is told.
+/// A fake SMS gateway with a scripted response.
 pub struct Gateway {
     pub port: u16,
     state: Arc<Mutex<(u16, String, Vec<Asked>)>>,
