@@ -1,6 +1,7 @@
-//! Detached CMS signatures (RFC 5652) over content that streams by.
+//! Detached CMS signatures (RFC 5652) over streamed content.
 //!
-//! OpenSSL's own CMS calls, as far as they are safe to call, want the content whole in memory and do not say who signed.
+//! OpenSSL's safe CMS API is not used, because it needs the whole content in memory and does not return the
+//! signer.
 
 use std::io::Read;
 
@@ -71,13 +72,13 @@ pub fn sign(key: &Key, content: &mut dyn Read) -> Result<Vec<u8>, Refusal> {
     Ok(put(SEQUENCE, &[&der::oid(SIGNED_DATA), &put(FIRST, &[&signed])]))
 }
 
-/// Who signed, and all certificates that came along. Nobody has judged them yet.
+/// The signers of a signature and all certificates included in it. None has been validated yet.
 pub struct Signed {
     pub signers: Vec<X509>,
     pub certificates: Vec<X509>,
 }
 
-/// Checks that every signature inside is over this content. Content inside the signature is not looked at.
+/// Verifies that every signature in a CMS structure covers `content`. Any embedded content is ignored.
 pub fn verify(signature: &[u8], content: &mut dyn Read) -> Result<Signed, Refusal> {
     let Parsed { signers, certificates } = parse(signature).ok_or_else(|| {
         Refusal::new(Reason::Malformed, "not a CMS signature with its signer's certificate inside")

@@ -4,27 +4,28 @@ use crate::xml;
 use roxmltree::Node;
 
 const XSI: &str = "http://www.w3.org/2001/XMLSchema-instance";
-/// Characters of what SMEV says that are passed on.
+/// Maximum characters of SMEV's fault text that are passed on.
 const TEXT_MAX: usize = 1_000;
 
 /// What is done with a message that met a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reaction {
-    /// The same bytes again, after a growing pause, however often.
+    /// Resend the same bytes with backoff, without a limit on attempts.
     Repeat,
-    /// SMEV has it from before.
+    /// SMEV already has the message.
     Taken,
-    /// A new message with a new id, after a growing pause, however often.
+    /// Resend as a new message with a new id, with backoff and without a limit on attempts.
     Anew,
-    /// The request cannot be granted as it is: the officer is told.
+    /// Reject the request and notify the officer.
     Reject,
     /// A dead letter, for the operator.
     Operator,
-    /// An acknowledgement found nothing: what it was for may come again.
+    /// Ignore a failed acknowledgement; the message may be redelivered.
     Ignore,
 }
 
-/// By the name of the fault; for `SignatureVerificationFault` by what it holds.
+/// The reaction and Russian description of each fault, by name. A `SignatureVerificationFault` is looked up
+/// by the name inside it.
 const TABLE: &[(&str, Reaction, &str)] = &[
     ("SMEVFailure", Reaction::Repeat, "Сбой в СМЭВ"),
     ("DestinationOverflow", Reaction::Repeat, "Очередь получателя в СМЭВ переполнена"),
@@ -43,7 +44,7 @@ const TABLE: &[(&str, Reaction, &str)] = &[
     ("RecipientIsNotFound", Reaction::Operator, "СМЭВ не нашёл получателя"),
     ("BusinessDataTypeIsNotSupported", Reaction::Operator, "Вид сведений не зарегистрирован в СМЭВ"),
     ("UnknownMessageType", Reaction::Operator, "Вид сведений не зарегистрирован в СМЭВ"),
-    // These three stop every message alike, and all leave by themselves once the certificate is in order.
+    // These three affect every message, and the messages go out by themselves once the certificate is fixed.
     ("SenderIsNotRegistered", Reaction::Anew, "Наш сертификат не зарегистрирован в СМЭВ"),
     ("CertificateIsNotFound", Reaction::Anew, "СМЭВ не знает наш сертификат"),
     ("CertificateIsExpired", Reaction::Anew, "Срок действия нашего сертификата истёк"),
@@ -55,7 +56,7 @@ const TABLE: &[(&str, Reaction, &str)] = &[
     ("SignatureIsInvalid", Reaction::Operator, "СМЭВ не принял нашу подпись"),
 ];
 
-/// The codes with which texts begin, for faults that have no name.
+/// Maps the codes at the start of fault texts to names, for faults that have no name.
 const CODES: &[(&str, &str)] = &[
     ("SMEV-100", "SignatureVerificationFault"),
     ("SMEV-300", "InvalidMessageIdFormat"),
@@ -65,17 +66,17 @@ const CODES: &[(&str, &str)] = &[
     ("SMEV-600", "DestinationOverflow"),
 ];
 
-/// A fault.
+/// A fault reported by SMEV.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Fault {
-    /// Empty: it has none.
+    /// The fault's name; empty if it has none.
     pub name: String,
-    /// What SMEV says.
+    /// SMEV's description of the fault.
     pub text: String,
 }
 
 impl Fault {
-    /// Of a `soap:Fault`.
+    /// Parses a `soap:Fault`.
     pub fn of_soap(fault: Node<'_, '_>) -> Self {
         let detail = xml::child(fault, "detail").and_then(|detail| detail.first_element_child());
         Self::of(
@@ -85,7 +86,7 @@ impl Fault {
         )
     }
 
-    /// Of an `AsyncProcessingStatus`, whose `SmevFault` is named by its type or its code.
+    /// Parses an `AsyncProcessingStatus`, taking the name from the type or code of its `SmevFault`.
     pub fn of_status(status: Node<'_, '_>) -> Self {
         let detail = xml::child(status, "SmevFault");
         let name = detail
@@ -118,12 +119,12 @@ impl Fault {
         TABLE.iter().find(|(name, ..)| *name == self.name)
     }
 
-    /// `None`: the table does not know it.
+    /// Returns the reaction to this fault, or `None` if the fault is unknown.
     pub fn reaction(&self) -> Option<Reaction> {
         self.row().map(|(_, reaction, _)| *reaction)
     }
 
-    /// For people.
+    /// Returns a description in Russian for users.
     pub fn told(&self) -> String {
         let meaning = self.row().map_or("СМЭВ ответил ошибкой", |(.., meaning)| meaning);
         let name = if self.name.is_empty() { String::new() } else { format!(" ({})", self.name) };

@@ -1,4 +1,4 @@
-//! SMEV's file store. Each file has a session of its own, passive, on a thread that may block.
+//! A client for SMEV's FTP file store. Each file uses its own passive session on a blocking thread.
 
 use crate::{Later, settings::Ftp};
 use bytes::Bytes;
@@ -9,10 +9,10 @@ use std::{
 };
 use suppaftp::{FtpError, FtpResult, FtpStream, Status, types::FileType};
 
-/// Sessions for one file, as the official client has.
+/// Attempts per file, as in the official client.
 const ATTEMPTS: usize = 3;
 
-/// Who logs in where, and how long a silence may last.
+/// The address, credentials and I/O timeout of an FTP session.
 #[derive(Clone)]
 pub struct Session {
     pub ftp: Ftp,
@@ -32,7 +32,7 @@ impl Session {
         let address = found.ok_or_else(|| FtpError::ConnectionError(io::ErrorKind::NotFound.into()))?;
         let silence = self.silence;
         let control = connect(address, silence).map_err(FtpError::ConnectionError)?;
-        // Of the address that the server names for data only the port counts: it must not send us to another machine.
+        // Use only the port of the server's data address, so that it cannot redirect us to another host.
         let data = move |named: SocketAddr| {
             connect(SocketAddr::new(address.ip(), named.port()), silence).map_err(FtpError::ConnectionError)
         };
@@ -49,7 +49,7 @@ impl Session {
         let attempt = move || -> FtpResult<T> {
             let mut stream = self.open()?;
             let done = work(&mut stream)?;
-            // The file has travelled, however the session ends.
+            // The transfer is complete, so a failed QUIT does not matter.
             drop(stream.quit());
             Ok(done)
         };
@@ -70,7 +70,8 @@ impl Session {
         .await
     }
 
-    /// A file of at most so many bytes, in `folder` or at its path. The inner error: why it never will be had.
+    /// Downloads a file of at most `most` bytes, from its path or from `folder`. The inner error is a
+    /// permanent failure.
     pub async fn get(
         self,
         folder: String,
@@ -79,7 +80,7 @@ impl Session {
     ) -> Result<Result<Bytes, &'static str>, Later> {
         self.work(move |stream| {
             let name = path.rsplit('/').next().unwrap_or_default();
-            // Servers differ in where a login begins.
+            // Servers differ in a login's initial directory, so try several paths.
             for place in [path.as_str(), &format!("{folder}/{name}"), name] {
                 let mut bytes = Vec::new();
                 let read = stream.retr(place, |data| {

@@ -1,4 +1,5 @@
-//! Posts to SMEV's one address, bounded in time and size. Connections are kept: every answer names its message.
+//! An HTTP client for SMEV's endpoint, bounded in time and size. Connections can be reused, because every
+//! response identifies its message.
 
 use crate::{Later, received::Glimpse, settings::Smev};
 use anyhow::{Context as _, Result, bail};
@@ -20,11 +21,12 @@ use tokio::{
 };
 use tokio_rustls::TlsConnector;
 
-/// Connections that are kept, and for how long: less than any server keeps them, so that none ends under a call.
+/// Limit on idle connections. `IDLE_FOR` is shorter than any server's idle timeout, so that none closes
+/// during a call.
 const IDLE_MAX: usize = 128;
 const IDLE_FOR: Duration = Duration::from_secs(2);
 const HEAD_BYTES_MAX: usize = 64 * 1024;
-/// A slow line gets a second more for so many bytes.
+/// The timeout grows by one second per this many bytes, to allow for slow links.
 const BYTES_A_SECOND: u64 = 128 * 1024;
 
 type Connection = SendRequest<Full<Bytes>>;
@@ -39,7 +41,7 @@ pub struct Http {
     answer_bytes_max: u64,
     kept_bytes_max: u64,
     idle: Mutex<Vec<(Instant, Connection)>>,
-    /// One answer that is too large is in memory at a time.
+    /// Allows only one oversized response in memory at a time.
     oversized: Arc<Semaphore>,
 }
 
@@ -47,12 +49,12 @@ pub struct Http {
 pub struct Reply {
     pub status: http::StatusCode,
     pub content_type: String,
-    /// At most `kept_bytes_max`.
+    /// The body, truncated to `kept_bytes_max`.
     pub body: Bytes,
-    /// Bytes that came.
+    /// The number of bytes received.
     pub size: u64,
     pub glimpse: Glimpse,
-    /// `Some`: it has more than `answer_bytes_max`.
+    /// The permit held by a response larger than `answer_bytes_max`.
     pub oversized: Option<OwnedSemaphorePermit>,
 }
 
@@ -131,7 +133,8 @@ impl Http {
         self.answer + Duration::from_secs(bytes.min(self.kept_bytes_max) / BYTES_A_SECOND)
     }
 
-    /// To the end, also beyond what is kept: the id by which it is acknowledged stands there.
+    /// Reads a body to its end, even beyond the stored limit, because the id needed to acknowledge it comes
+    /// last.
     async fn read(&self, mut body: hyper::body::Incoming, reply: &mut Reply) -> Result<(), Later> {
         let (mut kept, mut began) = (Vec::new(), tokio::time::Instant::now());
         loop {

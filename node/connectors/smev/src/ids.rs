@@ -12,7 +12,8 @@ fn ticks(at: Timestamp) -> u64 {
     u64::try_from(at.as_nanosecond() / 100 + EPOCH_TICKS).unwrap_or(0)
 }
 
-/// `rest`: clock sequence and node. The node is marked as no network card's (RFC 9562, 6.10).
+/// Builds a version 1 UUID; `rest` holds the clock sequence and node. The node is marked as not a MAC address
+/// (RFC 9562, 6.10).
 fn made(ticks: u64, rest: [u8; 8]) -> String {
     let [high, low, mut node @ ..] = rest;
     node[0] |= 1;
@@ -21,20 +22,21 @@ fn made(ticks: u64, rest: [u8; 8]) -> String {
         .to_string()
 }
 
-/// A new id. The lowest bit of its clock sequence says whether it is a test message, for the answer does not.
+/// Generates a new id. The lowest bit of its clock sequence marks a test message, because the answer does not
+/// indicate that.
 pub fn fresh(now: Timestamp, test: bool) -> String {
     let mut rest: [u8; 8] = rand::random();
     rest[1] = (rest[1] & !1) | u8::from(test);
     made(ticks(now), rest)
 }
 
-/// Of an id that [`fresh`] made.
+/// Returns true if an id from [`fresh`] marks a test message.
 pub fn is_test(id: &str) -> bool {
     Uuid::try_parse(id).is_ok_and(|id| id.as_bytes()[9] & 1 == 1)
 }
 
-/// The id of our response to a request: the same whoever answers and however often. For a request that is more than a day old
-/// it is the same within a day.
+/// Derives the id of the response to a request, so that every process and attempt uses the same one. For a
+/// request more than a day old, the id is stable only within a day.
 pub fn of_response(request: &str, now: Timestamp) -> String {
     let now = ticks(now);
     let asked = Uuid::try_parse(request)
@@ -46,7 +48,7 @@ pub fn of_response(request: &str, now: Timestamp) -> String {
     made(asked.unwrap_or(now - now % FRESH_TICKS), std::array::from_fn(|at| digest[at]))
 }
 
-/// Is it written as a UUID?
+/// Returns true if the text is a hyphenated UUID.
 pub fn is_id(text: &str) -> bool {
     text.len() == uuid::fmt::Hyphenated::LENGTH && Uuid::try_parse(text).is_ok()
 }

@@ -1,11 +1,12 @@
-//! An answer as a body of the channel. What does not fit 64 KiB goes into files: first the envelopes, then the answer itself.
+//! Serialises an answer as a channel message body. If it exceeds 64 KiB, the envelopes are moved into files,
+//! and then the answer itself if necessary.
 
 use crate::{Connector, Later, http::Reply};
 use bytes::Bytes;
 use okno_client::state::{Answer, Raw};
 use okno_connectors::message::BODY_BYTES_MAX;
 
-/// Characters of an envelope that the cluster takes as no file. JSON may need six bytes for each.
+/// Bytes retained of an envelope that the cluster refuses as a file. JSON may need six bytes for each.
 const BEGINNING_MAX: usize = 4_000;
 
 /// A body, and the files that it names.
@@ -23,9 +24,9 @@ fn as_text(bytes: &[u8]) -> Option<String> {
 }
 
 impl Connector {
-    /// The id of a file with these bytes. The inner error: the cluster will never take it, by this reason.
+    /// Uploads bytes as a file and returns its id. The inner error is the reason code of a permanent refusal.
     pub(crate) async fn upload(&self, bytes: &[u8]) -> Result<Result<String, String>, Later> {
-        // Without a name, which would be a promise about the content.
+        // Give no name, because the cluster would check the content against it.
         match self.client.upload_file("", "", bytes).await {
             Ok(file) => Ok(Ok(file.id)),
             Err(error) if matches!(error.reason(), "FILE_REFUSED" | "FILE_TOO_LARGE") => {
@@ -35,7 +36,8 @@ impl Connector {
         }
     }
 
-    /// `sent`: our response, if what came is a request.
+    /// Builds the body for an answer, with the envelope received and, for an inbound request, the response
+    /// `sent`.
     pub(crate) async fn keep(
         &self,
         mut answer: Answer,

@@ -1,4 +1,5 @@
-//! `okno-smev`: works for one channel by way of SMEV 3. Its file is described in `okno_smev::settings`.
+//! `okno-smev`: a connector that exchanges one channel's messages with SMEV 3. Its settings are described in
+//! `okno_smev::settings`.
 
 use anyhow::Result;
 use clap::Parser;
@@ -6,14 +7,14 @@ use okno_connectors::program;
 use okno_smev::{Connector, settings};
 use std::{io::Write, path::PathBuf, process::ExitCode};
 
-/// Carries the requests of a channel to SMEV 3 and the answers back, and answers what SMEV asks of us
+/// Sends a channel's requests to SMEV 3, returns the answers, and serves requests that come from SMEV
 #[derive(Debug, Parser)]
 #[command(name = "okno-smev", version = okno_program::version::text())]
 struct Arguments {
-    /// The connector's file
+    /// The connector's settings file
     #[arg(long, value_name = "FILE", global = true, default_value = "/etc/okno/smev.toml")]
     config: PathBuf,
-    /// Check the file, the modules, the certificates and the signer, and end
+    /// Check the settings, the modules, the certificates and the signer, then exit
     #[arg(long)]
     check: bool,
     #[command(subcommand)]

@@ -3,22 +3,22 @@
 use crate::xml::{Wrong, wrong};
 use bytes::Bytes;
 
-/// Parts of one body.
+/// Limit on the number of MIME parts in one body.
 const PARTS_MAX: usize = 256;
-/// Bytes of a part's headers, and of a boundary (RFC 2046).
+/// Size limit of a part's headers. `BOUNDARY_MAX` is from RFC 2046.
 const HEAD_MAX: usize = 8 * 1024;
 const BOUNDARY_MAX: usize = 70;
 
-/// A body taken apart.
+/// A message body split into its envelope and other MIME parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Parts {
     pub envelope: Bytes,
-    /// By `Content-ID`, without its brackets.
+    /// The other parts by `Content-ID`, without angle brackets.
     others: Vec<(String, Bytes)>,
 }
 
 impl Parts {
-    /// A body that is no multipart is the envelope.
+    /// Splits a body into parts. A body that is not multipart is just the envelope.
     pub fn of(content_type: &str, body: &Bytes) -> Result<Self, Wrong> {
         if !content_type.trim_start().to_ascii_lowercase().starts_with("multipart/") {
             return Ok(Self { envelope: body.clone(), others: Vec::new() });

@@ -1,5 +1,5 @@
-//! Emptying SMEV's queues. Two processes with one certificate would take each other's messages, so only the one polls to
-//! which the cluster has given the right; the others stand by.
+//! Polls SMEV's queues. Two processes with one certificate would take each other's messages, so only the
+//! holder of a lease from the cluster polls; the others stand by.
 
 use crate::{Connector, Later, envelope::Queue};
 use okno_client::v1::{self, message_note::Said};
@@ -18,26 +18,26 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Calls at once for the queues that carry little.
+/// Number of concurrent polls of the low-traffic queues.
 const FEW: u64 = 4;
 /// The longest pause after polls that failed.
 const PAUSE_MAX: Duration = Duration::from_secs(15);
-/// How long messages that were fetched may take once the connector is told to end; SMEV brings the others again.
+/// How long fetched messages may take to finish at shutdown; SMEV redelivers the rest.
 const DRAIN: Duration = Duration::from_secs(3);
-/// How long it may take to give the right up.
+/// Time limit for releasing the polling lease.
 const LAST_WORD: Duration = Duration::from_secs(1);
 
-/// One queue, for those who empty it.
+/// The state shared by the tasks that poll one queue.
 struct Line {
     connector: Arc<Connector>,
     queue: Queue,
-    /// Until when this process may poll.
+    /// The expiry of this process's polling lease.
     right: watch::Receiver<Instant>,
-    /// It is time to ask, or a message came and there may be more.
+    /// Wakes a task when a poll is due, or when a message arrived and more may follow.
     busy: Notify,
     /// Polls in a row that failed.
     failures: AtomicU32,
-    /// Has a further owner for each poll that has brought no readable message yet.
+    /// A counter of polls that have not yet returned a readable message; each holds a clone.
     asking: Arc<()>,
     /// When the next call may be made.
     paced: Mutex<Instant>,
@@ -80,18 +80,18 @@ pub async fn run(connector: Arc<Connector>, stop: CancellationToken) {
     let _late = timeout(DRAIN, async { while tasks.join_next().await.is_some() {} }).await;
     tasks.shutdown().await;
     if *granted.borrow() > Instant::now() {
-        // If this fails, the right runs out by itself.
+        // If this fails, the lease expires by itself.
         let _unheard =
             timeout(LAST_WORD, connector.notes.say(Said::Poll(v1::HoldPolling { for_ms: 0, ..asked }))).await;
     }
 }
 
-/// Asks for the right, and for more of it, for ever.
+/// Acquires and renews the polling lease until cancelled.
 async fn hold(connector: &Connector, asked: &mut v1::HoldPolling, granted: &watch::Sender<Instant>) {
     let lease = Duration::from_millis(connector.smev.lease_ms);
     let mut said = None;
     loop {
-        // Counted from before the question, and with a margin for clocks that differ.
+        // Count from before the request, with a margin for clock drift.
         let until = Instant::now() + lease.mul_f64(0.9);
         let outcome = async {
             let certificate = connector.signer.certificate(&connector.key).await?;
@@ -117,7 +117,7 @@ async fn hold(connector: &Connector, asked: &mut v1::HoldPolling, granted: &watc
 }
 
 impl Line {
-    /// Gives out moments at even distances.
+    /// Reserves the next time slot under the rate limit.
     fn moment(&self) -> Instant {
         let mut paced = self.paced.lock().unwrap_or_else(PoisonError::into_inner);
         let moment = Instant::now().max(*paced);
@@ -125,11 +125,12 @@ impl Line {
         moment
     }
 
-    /// Wakes one who is free from time to time, so that a message that waits for something holds up no other.
+    /// Periodically wakes an idle task, so that one stalled message does not block the others.
     async fn prompt(self: Arc<Self>) {
         let usual = Duration::from_millis(self.connector.smev.poll_ms);
         loop {
-            // Asking more of a slow SMEV, or while something huge is read, would only fetch the same again.
+            // Another poll of a slow SMEV, or during a huge download, would only fetch the same message
+            // again.
             if Arc::strong_count(&self.asking) == 1 {
                 self.busy.notify_one();
             }
@@ -140,7 +141,7 @@ impl Line {
         }
     }
 
-    /// Polls when it is woken, and on while messages come; each of those wakes another.
+    /// Polls when woken and continues while messages arrive; each message wakes another task.
     async fn work(self: Arc<Self>) {
         let (mut right, mut rests) = (self.right.clone(), true);
         loop {

@@ -1,5 +1,6 @@
-//! Requests that come to us: how a case gets on (R-I9), and results from other centres. Request and response become a letter
-//! before the response leaves; the request is acknowledged last.
+//! Serves inbound requests: status queries about cases (R-I9) and results from other centres. The request and
+//! its response are stored as an inbound channel message before the response is sent, and the request is
+//! acknowledged last.
 
 use crate::{
     Connector, Later,
@@ -18,19 +19,19 @@ use okno_client::{
 };
 use okno_data_kinds::{About, Error, Kind, Serves};
 
-/// Why a letter is parked whose response SMEV refused.
+/// Reason code for parking an inbound message whose response SMEV refused.
 const RESPONSE_REFUSED: &str = "RESPONSE_REFUSED";
 
-/// What we make of a request.
+/// The result of serving a request.
 struct Served {
     answer: Answer,
     response: Response,
-    /// Without body and id.
+    /// The inbound message to store, still without its body and id.
     letter: v1::LetterCame,
 }
 
 impl Connector {
-    /// When this has succeeded, the request is kept and answered. The inner error: an attachment is forged.
+    /// Stores an inbound request and sends its response. The inner error means that an attachment is forged.
     pub(crate) async fn provide(&self, came: Came<'_, '_>) -> Result<Result<(), Wrong>, Later> {
         let id = ids::of_response(came.id, Timestamp::now());
         let envelope = match patiently(|| self.prepare(came, &id)).await? {
@@ -63,7 +64,8 @@ impl Connector {
         Ok(Ok(()))
     }
 
-    /// The response to send, once the cluster has it; `None`: the request wants none.
+    /// Stores a request with its response in the cluster and returns the envelope to send, or `None` if no
+    /// response is expected.
     async fn prepare(&self, came: Came<'_, '_>, id: &str) -> Result<Result<Option<Bytes>, Wrong>, Later> {
         let attachments = match self.unpack(came.signed, came.parts).await? {
             Ok(attachments) => attachments,
@@ -82,7 +84,7 @@ impl Connector {
                         summary: error.in_russian(),
                         ..Answer::default()
                     },
-                    // What is wrong with our modules is not the asker's business.
+                    // Do not reveal details of module errors to the requester.
                     response: Response::Rejected(code, "Запрос не удалось обработать".to_owned()),
                     letter: v1::LetterCame {
                         kind: "smev.refused".into(),
@@ -93,7 +95,7 @@ impl Connector {
             }
         };
         if test {
-            // It must change no case.
+            // A test message must change no case.
             (letter.about, letter.settled) = (String::new(), true);
         }
         // A broadcast names nobody to answer.
@@ -115,7 +117,7 @@ impl Connector {
         let letter =
             v1::LetterCame { outside_id: came.id.to_owned(), body: kept.body, files: kept.files, ..letter };
         if self.bring(letter.clone()).await? && envelope.is_some() {
-            // The response that was kept may never have left. This one is kept, too, and troubles nobody.
+            // The response stored earlier may never have been sent, so store this one too, marked as settled.
             let outside_id = format!("{}:{}", came.id, fingerprint(sent));
             let again = v1::LetterCame {
                 outside_id,
@@ -129,7 +131,8 @@ impl Connector {
         Ok(Ok(envelope))
     }
 
-    /// True: it has come before. A question changes nothing, and is answered also when there is no room to keep it.
+    /// Submits an inbound message and returns true if it is a duplicate. A query changes nothing, so it is
+    /// answered even if there is no room to store it.
     async fn bring(&self, letter: v1::LetterCame) -> Result<bool, Later> {
         let (id, settled) = (letter.outside_id.clone(), letter.settled && letter.parked.is_empty());
         match self.notes.say(Said::Letter(letter)).await {
@@ -180,7 +183,8 @@ impl Connector {
             answer.summary = format!("Запрос {} из СМЭВ", kind.code());
         }
         let letter = v1::LetterCame {
-            // However often the portal asks, the case keeps its room for letters.
+            // Status queries are not attached to the case, so that they cannot use up its limit on inbound
+            // messages.
             about: if asks_progress { String::new() } else { case_id },
             kind: kind.code().to_owned(),
             settled: asks_progress,
@@ -190,7 +194,7 @@ impl Connector {
     }
 }
 
-/// What a template is told of a case: nothing about the applicant.
+/// Returns the facts about a case that a template may use, which include nothing about the applicant.
 fn progress(case: &v1::Case) -> serde_json::Value {
     let state =
         case.state().as_str_name().trim_start_matches("CASE_STATE_").to_ascii_lowercase().replace('_', "-");

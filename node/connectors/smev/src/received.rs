@@ -1,4 +1,5 @@
-//! What SMEV answers to a call: where in the envelope the signed element and its signature must stand.
+//! Parses SMEV's responses, locating the signed element and its signature at their required positions in the
+//! envelope.
 
 use crate::{
     dsig::{self, Claim},
@@ -37,7 +38,8 @@ pub fn body<'a, 'i>(
 /// An element that SMEV must have signed.
 #[derive(Debug, Clone, Copy)]
 pub struct Signed<'a, 'i> {
-    /// Has the element, the signature, and the contents of attachments, which the signature does not cover.
+    /// The parent of the element, the signature and the attachment contents. The signature does not cover
+    /// those contents.
     pub holder: Node<'a, 'i>,
     pub element: Node<'a, 'i>,
 }
@@ -62,7 +64,8 @@ impl<'a, 'i> Signed<'a, 'i> {
         Ok(Self { holder: answer, element: only(answer, "MessageMetadata")? })
     }
 
-    /// Its signature, if that is over this element and names one of SMEV's certificates (DER).
+    /// Returns the signature, if its digest matches this element and it names one of SMEV's `certificates`
+    /// (DER).
     pub fn claim(&self, certificates: &[Vec<u8>]) -> Result<Claim, Wrong> {
         let holder = only(self.holder, "SMEVSignature").or_else(|_| wrong("нет подписи СМЭВ"))?;
         let claim = dsig::claim(holder, self.element)?;
@@ -72,13 +75,13 @@ impl<'a, 'i> Signed<'a, 'i> {
         Ok(claim)
     }
 
-    /// What its sender gave: `SenderProvidedResponseData` or `SenderProvidedRequestData`.
+    /// Returns the sender's own part: `SenderProvidedResponseData` or `SenderProvidedRequestData`.
     pub fn provided(&self) -> Option<Node<'a, 'i>> {
         xml::child(self.element, "SenderProvidedResponseData")
             .or_else(|| xml::child(self.element, "SenderProvidedRequestData"))
     }
 
-    /// The id by which it is acknowledged; empty: it has none.
+    /// Returns the id for acknowledging the message; empty if it has none.
     pub fn id(&self) -> String {
         let of_smev =
             xml::child(self.element, "MessageMetadata").map(|metadata| xml::text_of(metadata, "MessageId"));
@@ -86,12 +89,12 @@ impl<'a, 'i> Signed<'a, 'i> {
         of_smev.into_iter().chain(of_sender).find(|id| ids::is_id(id)).unwrap_or_default()
     }
 
-    /// SMEV's own word on a message of ours, if this is one.
+    /// Returns SMEV's own status element, if this message is such a status.
     pub fn status(&self) -> Option<Node<'a, 'i>> {
         xml::child(self.provided().unwrap_or(self.element), "AsyncProcessingStatus")
     }
 
-    /// The id of our message that it is about; empty: it names none.
+    /// Returns the id of the outbound message that this one refers to; empty if there is none.
     pub fn original(&self) -> String {
         let named = [Some(self.element), self.status()].into_iter().flatten();
         let found = named.map(|node| xml::text_of(node, "OriginalMessageId")).find(|id| ids::is_id(id));
@@ -99,14 +102,16 @@ impl<'a, 'i> Signed<'a, 'i> {
     }
 }
 
-/// Finds ids in bytes that are not parsed, piece by piece, so that a message that is refused can be acknowledged as refused.
+/// Scans unparsed bytes for message ids, chunk by chunk, so that even an unparsable message can be
+/// acknowledged as refused.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Glimpse {
-    /// The last `MessageId`: SMEV's metadata follow what the sender wrote. Empty: none was seen.
+    /// The last `MessageId` seen, which is SMEV's because its metadata follows the sender's data; empty if
+    /// there was none.
     pub id: String,
     /// The first `OriginalMessageId`.
     pub original: String,
-    /// The end of the pieces so far, in which a name or an id may have been cut.
+    /// The end of the previous chunks, in case a tag or id spans a chunk boundary.
     tail: Vec<u8>,
 }
 

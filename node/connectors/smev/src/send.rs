@@ -1,5 +1,5 @@
-//! A request leaves: it is made and signed, the channel keeps its id and bytes, then it is sent. A delivery that names such
-//! bytes sends them again as they are.
+//! Sends outbound requests. A request is built and signed, its id and bytes are stored in the channel, and
+//! only then is it sent. A redelivery resends the stored bytes unchanged.
 
 use crate::{
     Connector, Later, dsig,
@@ -22,12 +22,12 @@ use std::sync::Arc;
 /// The connector as a handler of the channel's messages.
 pub struct Sender(pub Arc<Connector>);
 
-/// Why a request does not leave.
+/// The reason that a request cannot be sent.
 pub enum Stop {
     Later(Later),
-    /// It never will, as it is.
+    /// The request is invalid and can never be sent.
     Reject(String),
-    /// Not before an operator has mended something.
+    /// An operator must fix something first.
     Operator(String),
 }
 
@@ -61,7 +61,7 @@ impl Handler for Sender {
             }
         };
         match verdict {
-            // No officer reads what comes of a feed.
+            // No officer reads a feed's results, so make a rejection a dead letter.
             Verdict::Reject { reason, body } if is_feed => {
                 Verdict::Postpone(v1::PostponeMessage { dead: true, anew: true, body, ..postponed(reason) })
             }
@@ -101,7 +101,7 @@ impl Connector {
         tracing::warn!(request = message.id, id, fault = fault.name, "SMEV does not take a request");
         let reason = fault.told();
         let body = Some(bytes).filter(|bytes| bytes.len() <= BODY_BYTES_MAX / 4);
-        // A fault that has no name is a server's or a proxy's own trouble.
+        // A fault without a name comes from a server or proxy error, so retry.
         let unknown = if fault.name.is_empty() { Reaction::Repeat } else { Reaction::Operator };
         let (anew, dead) = match fault.reaction().unwrap_or(unknown) {
             Reaction::Taken => return Ok(Verdict::Await),
@@ -127,7 +127,7 @@ impl Connector {
         Ok(Verdict::Postpone(v1::PostponeMessage { anew, dead, body, ..postponed(reason) }))
     }
 
-    /// Id and bytes, if the message may have left before and we can read them.
+    /// Returns the stored id and bytes of an earlier send, if there was one and they are readable.
     async fn left_before(&self, message: &Message, work: &Work) -> Result<Option<(String, Bytes)>, Later> {
         let Some((id, body)) = work.left.clone() else { return Ok(None) };
         let request = v1::FetchBodyRequest {
@@ -140,7 +140,7 @@ impl Connector {
         let Ok(elsewhere) = serde_json::from_slice::<Raw>(&body) else { return Ok(Some((id, body))) };
         match elsewhere.bytes(&self.client).await {
             Ok(bytes) => Ok(Some((id, bytes.into()))),
-            // A connector with another certificate has uploaded it. The id stays.
+            // A connector with another certificate uploaded the file. Rebuild the message under the same id.
             Err(error) if error.reason() == "FILE_UNKNOWN" => Ok(None),
             Err(error) => Err(error.into()),
         }
@@ -180,7 +180,8 @@ impl Connector {
         Ok((id, envelope))
     }
 
-    /// The content that an officer has signed, and the signature: each is one element, whatever the request holds around it.
+    /// Validates ready-made content and an officer's signature over it. Returns only the root element of
+    /// each.
     async fn ready_made(&self, kind: &Kind, extras: &Extras) -> Result<(String, String), Stop> {
         let element =
             |text: &str| Ok::<_, Wrong>(text[xml::parse(text.as_bytes())?.root_element().range()].to_owned());
@@ -200,7 +201,8 @@ impl Connector {
         Ok((content, signature))
     }
 
-    /// When this has succeeded the message is ours to send, and its id outlives us.
+    /// Stores a message's id and bytes in the channel. After that it may be sent, and its id survives a
+    /// crash.
     async fn leaves(
         &self,
         (message, work): (&Message, &Work),

@@ -26,7 +26,7 @@ struct FileV1 {
     ftp: Option<Ftp>,
 }
 
-/// What is this connector's own.
+/// The settings specific to the SMEV connector.
 #[derive(Debug)]
 pub struct Own {
     pub signer: SignerSocket,
@@ -35,7 +35,7 @@ pub struct Own {
     pub ftp: Option<Ftp>,
 }
 
-/// `[signer]`.
+/// The `[signer]` section.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct SignerSocket {
@@ -54,11 +54,11 @@ fn system() -> String {
 #[serde(deny_unknown_fields, default)]
 pub struct Smev {
     pub url: String,
-    /// The authority of an `https` address.
+    /// The CA certificate for an `https` URL.
     pub ca: Option<PathBuf>,
     /// Files with the certificates by which SMEV signs.
     pub certificates: Vec<PathBuf>,
-    /// Those, as DER.
+    /// The contents of `certificates`, in DER.
     #[serde(skip)]
     pub pinned: Vec<Vec<u8>>,
     pub version: String,
@@ -69,18 +69,18 @@ pub struct Smev {
     pub provider: bool,
     /// The queue of statuses is polled; `None`: from version 1.2 on.
     pub statuses: Option<bool>,
-    /// Calls that empty the queue of answers at once.
+    /// Number of concurrent polls of the answer queue.
     pub pollers: u64,
-    /// Messages taken from one queue at most, so that a backlog leaves room for officers.
+    /// Rate limit per queue, in messages per second, so that a backlog leaves capacity for officers.
     pub answers_a_second: u32,
     pub poll_ms: u64,
     pub lease_ms: u64,
     pub connect_ms: u64,
     pub answer_ms: u64,
     pub end_of_life_ms: Option<u64>,
-    /// A larger answer is not read.
+    /// Size limit above which an answer is not parsed.
     pub answer_bytes_max: u64,
-    /// Of an answer that is not read, so much is kept; also the bound of a message's attachments together.
+    /// Bytes stored of an answer that is not parsed; also the limit on a message's total attachments.
     pub kept_bytes_max: u64,
     pub status: Vec<StatusCodes>,
 }
@@ -127,14 +127,14 @@ impl Smev {
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct StatusCodes {
-    /// The codes of the kinds begin so.
+    /// The prefix of the data kind codes that this entry applies to.
     pub kinds: String,
     pub again: Vec<i64>,
     pub rejected: Vec<i64>,
     pub operator: Vec<i64>,
 }
 
-/// `[ftp]`.
+/// The `[ftp]` section.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Ftp {
@@ -142,7 +142,7 @@ pub struct Ftp {
     pub address: String,
     pub user: String,
     pub password: String,
-    /// All files of a message go this way when together they have more bytes.
+    /// All attachments of a message go by FTP if their total size exceeds this.
     pub from_bytes: u64,
 }
 
@@ -163,18 +163,18 @@ fn read<T>(path: &Path, parse: impl FnOnce(&str, &Path) -> Result<T>) -> Result<
     parse(&text, path.parent().unwrap_or(Path::new(""))).with_context(|| path.display().to_string())
 }
 
-/// Those of a PEM or DER file.
+/// Reads the certificates of a PEM or DER file.
 pub(crate) fn certificates(path: &Path) -> Result<Vec<rustls::pki_types::CertificateDer<'static>>> {
     let bytes = files::read(path).with_context(|| path.display().to_string())?;
     files::certificates(&bytes).map_err(|error| anyhow!("{}: {error}", path.display()))
 }
 
-/// Reads and checks a file; says what is wrong and where.
+/// Reads and validates a settings file. Errors name the file and the key.
 pub fn load(path: &Path) -> Result<(Attachment, Own)> {
     read(path, parse)
 }
 
-/// Only `[kinds]`: schemas are installed before there are certificates.
+/// Reads only the `[kinds]` section, because schemas are installed before certificates exist.
 pub fn kinds(path: &Path) -> Result<okno_data_kinds::Setup> {
     #[derive(Deserialize)]
     struct Part {

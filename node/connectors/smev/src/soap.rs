@@ -1,4 +1,4 @@
-//! Signed calls of SMEV, and the check of what it signs.
+//! Makes signed SOAP calls to SMEV and verifies its signatures.
 
 use crate::{
     Connector, Later, dsig,
@@ -13,39 +13,40 @@ use crate::{
 use bytes::Bytes;
 use okno_signing::Verified;
 
-/// What came of sending.
+/// The result of sending a message.
 pub enum Receipt {
     /// SMEV has the message.
     Taken,
-    /// With the bytes in which it came.
+    /// SMEV returned a fault; the bytes are its raw response.
     Fault(Fault, Bytes),
 }
 
-/// What came is neither the answer to the call nor a fault: a proxy's page, say.
+/// Builds the error for a reply that is neither a valid response nor a fault, such as a proxy's error page.
 pub fn strange(reply: &Reply, why: &Wrong) -> Later {
     Later(format!("Непонятный ответ СМЭВ (HTTP {}): {why}", reply.status.as_u16()))
 }
 
 impl Connector {
-    /// The whole envelope. The inner error: it cannot be signed, whoever tries.
+    /// Signs an operation and returns its envelope. The inner error means that the content can never be
+    /// signed.
     pub(crate) async fn seal(&self, unsigned: &Unsigned) -> Result<Result<Bytes, Wrong>, Later> {
         let signed_info = match heavy(unsigned.size(), || unsigned.signed_info()) {
             Ok(signed_info) => signed_info,
             Err(wrong) => return Ok(Err(wrong)),
         };
-        // Asked each time, so that a new key never goes out with the old certificate.
+        // Fetch the certificate every time, so that a new key is never paired with the old certificate.
         let certificate = self.signer.certificate(&self.key).await?;
         let value = self.signer.sign_raw(&self.key, signed_info.as_bytes()).await?;
         Ok(Ok(unsigned.sealed(&dsig::signature(&signed_info, &value, &certificate)).into()))
     }
 
-    /// For operations that hold nothing of others' making.
+    /// Signs and posts an operation that has no external content, such as a poll or an acknowledgement.
     pub(crate) async fn call(&self, unsigned: &Unsigned) -> Result<Reply, Later> {
         let envelope = self.seal(unsigned).await?.map_err(|wrong| Later(wrong.0))?;
         self.http.post(unsigned.operation, envelope).await
     }
 
-    /// SMEV's certificate, if SMEV has signed this element.
+    /// Verifies that SMEV signed this element and returns the certificate's details.
     pub(crate) async fn verify(&self, signed: Signed<'_, '_>) -> Result<Result<Verified, Wrong>, Later> {
         match heavy(signed.element.range().len(), || signed.claim(&self.smev.pinned)) {
             Ok(claim) => Ok(claim.verify(&self.signer).await?),
@@ -53,7 +54,8 @@ impl Connector {
         }
     }
 
-    /// `SendRequest` or `SendResponse` of the message with this id. A receipt that SMEV has not signed is as good as none.
+    /// Posts a `SendRequest` or `SendResponse` for the message with this id. A receipt without SMEV's valid
+    /// signature counts as no receipt.
     pub(crate) async fn send(&self, operation: &str, id: &str, envelope: Bytes) -> Result<Receipt, Later> {
         let reply = self.http.post(operation, envelope).await?;
         let strange = |why: Wrong| strange(&reply, &why);
@@ -80,7 +82,7 @@ impl Connector {
         Ok(Receipt::Taken)
     }
 
-    /// Tells SMEV that the message need not come again.
+    /// Acknowledges a message, so that SMEV does not redeliver it.
     pub(crate) async fn acknowledge(&self, id: &str, accepted: bool) -> Result<(), Later> {
         let reply = self.call(&self.smev.writer().ack(id, accepted)).await?;
         if reply.status.is_success() {

@@ -1,4 +1,5 @@
-//! One message from a queue: fetch, verify, give its bytes and its meaning to the cluster, acknowledge. In this order.
+//! Processes one message from a SMEV queue, in this order: fetch, verify, store its bytes and meaning in the
+//! cluster, acknowledge.
 
 use crate::{
     Connector, Later, canonical, dsig,
@@ -19,15 +20,16 @@ use sha2::{Digest, Sha256};
 use std::time::Duration;
 use tokio::time::{Instant, sleep};
 
-/// Why a message is parked. The channel adds `ANSWER_UNASKED`.
+/// Reason codes for parking a message. The channel adds `ANSWER_UNASKED`.
 pub const TOO_LARGE: &str = "ANSWER_TOO_LARGE";
 pub const MALFORMED: &str = "ANSWER_MALFORMED";
 pub const SIGNATURE: &str = "ANSWER_SIGNATURE";
 pub const UNREADABLE: &str = "ANSWER_UNREADABLE";
-/// Characters of a letter's subject, and of a summary.
+/// Maximum characters of an inbound message's subject. `TEXT_MAX` limits a summary.
 pub const LINE_MAX: usize = 300;
 pub const TEXT_MAX: usize = 2_000;
-/// A message is held so long for a signer or a cluster that is away; after that SMEV brings it again.
+/// How long processing is retried while the signer or the cluster is unavailable. After that, SMEV redelivers
+/// the message.
 const PATIENCE: Duration = Duration::from_secs(600);
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
@@ -38,13 +40,13 @@ pub struct Came<'a, 'i> {
     pub reply: &'a Reply,
     pub parts: &'a Parts,
     pub signed: Signed<'a, 'i>,
-    /// By which it is known again.
+    /// The id used to detect duplicates.
     pub id: &'a str,
-    /// Who signed for SMEV.
+    /// The name in the certificate that signed for SMEV.
     pub by: &'a str,
 }
 
-/// Tries again, with growing pauses, until it succeeds or patience ends.
+/// Retries a step with backoff until it succeeds or `PATIENCE` elapses.
 pub async fn patiently<T, F: Future<Output = Result<T, Later>>>(step: impl Fn() -> F) -> Result<T, Later> {
     let (until, mut pause) = (Instant::now() + PATIENCE, PAUSE_MIN);
     loop {
@@ -66,11 +68,12 @@ pub fn fingerprint(bytes: &[u8]) -> String {
 }
 
 impl Connector {
-    /// False: the queue is empty. `came` is called as soon as it is known not to be.
+    /// Polls a queue and processes one message; returns false if the queue is empty. `came` is called as soon
+    /// as a message is found.
     pub(crate) async fn take(&self, queue: Queue, came: impl FnOnce()) -> Result<bool, Later> {
         let reply = &self.call(&self.smev.writer().get(queue, jiff::Timestamp::now())).await?;
         let unread = async |why: &Wrong| {
-            // Without an id it is no message but a proxy's page: there is nothing to keep or to acknowledge.
+            // A reply without ids is a proxy's error page, so there is nothing to store or acknowledge.
             if reply.glimpse.id.is_empty() && reply.glimpse.original.is_empty() {
                 return Err(soap::strange(reply, why));
             }
@@ -101,7 +104,7 @@ impl Connector {
             Ok(verified) => verified.name,
             Err(why) => return self.turn_away(reply, (&id, &original), SIGNATURE, &why).await,
         };
-        // A status has no id, and is known again by what it says.
+        // A status has no id, so duplicates are detected by a hash of its content.
         let known_as = match id.as_str() {
             "" => fingerprint(canonical::transform(signed.element).unwrap_or_default().as_bytes()),
             id => id.to_ascii_lowercase(),
@@ -124,7 +127,7 @@ impl Connector {
         Ok(true)
     }
 
-    /// Parks a message that proves nothing, and acknowledges it as refused. The request that it names goes on waiting.
+    /// Parks an unverifiable message and acknowledges it as refused. The request that it names keeps waiting.
     async fn turn_away(
         &self,
         reply: &Reply,
@@ -141,7 +144,7 @@ impl Connector {
             answer_id: id.to_owned(),
             ..Answer::default()
         };
-        // Never under the bare id that it claims: the true message may still come.
+        // Never store it under the bare id that it claims, because the genuine message may still arrive.
         let known_as = if reason == TOO_LARGE && !id.is_empty() {
             // Each delivery differs by its time, and one copy is enough.
             format!("refused:{id}:{TOO_LARGE}")
@@ -161,7 +164,8 @@ impl Connector {
             });
             patiently(|| async { Ok(self.notes.say(told.clone()).await?) }).await?;
         }
-        // What cannot be acknowledged comes again, and must not be asked for without a pause.
+        // A message without an id cannot be acknowledged and will be redelivered, so pause before the next
+        // poll.
         Ok(self.settle(id, false).await? && !id.is_empty())
     }
 
@@ -191,7 +195,8 @@ impl Connector {
         Ok(())
     }
 
-    /// Its sender, if their own signature came along and holds; else SMEV, which vouches for them.
+    /// Returns the sender's name if the sender's own signature is present and valid, otherwise SMEV's, which
+    /// vouches for the sender.
     pub(crate) async fn signed_by(&self, came: Came<'_, '_>) -> Result<String, Later> {
         let own =
             xml::child(came.signed.element, "SenderInformationSystemSignature").zip(came.signed.provided());
@@ -201,7 +206,8 @@ impl Connector {
         let Some(claim) = claim else { return Ok(came.by.to_owned()) };
         Ok(match claim.verify(&self.signer).await {
             Ok(Ok(verified)) => verified.name,
-            // Also when the list of some other authority is not at hand: SMEV's signature was judged a moment ago.
+            // Also fall back if another CA's revocation list is unavailable; SMEV's signature has already
+            // been verified.
             Ok(Err(_)) | Err(_) => came.by.to_owned(),
         })
     }

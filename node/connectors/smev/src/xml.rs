@@ -3,14 +3,15 @@
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use roxmltree::{Document, Node, ParsingOptions};
 
-/// Elements within elements. The deepest known answer, an extract from EGRUL, has about twenty.
+/// Limit on element nesting. The deepest known answer, an EGRUL extract, has about twenty levels.
 pub const DEPTH_MAX: usize = 100;
-/// Nodes of one document.
+/// Limit on the nodes of one document.
 pub const NODES_MAX: u32 = 1_000_000;
-/// Attributes and declarations of one element, and namespaces in scope: the parser compares each with each.
+/// Limit on an element's attributes and on the namespaces in scope, because the parser's work is quadratic in
+/// them.
 pub const ATTRIBUTES_MAX: usize = 256;
 
-/// What is wrong with something that came, for people, in Russian.
+/// A validation error in a message, described in Russian for users.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Wrong(pub String);
@@ -19,7 +20,7 @@ pub(crate) fn wrong<T>(why: impl Into<String>) -> Result<T, Wrong> {
     Err(Wrong(why.into()))
 }
 
-/// The caller bounds the size.
+/// Parses untrusted XML within the limits above. The caller must limit its size.
 pub fn parse(bytes: &[u8]) -> Result<Document<'_>, Wrong> {
     let text = std::str::from_utf8(bytes).or_else(|_| wrong("текст не в кодировке UTF-8"))?;
     measure(text)?;
@@ -27,9 +28,9 @@ pub fn parse(bytes: &[u8]) -> Result<Document<'_>, Wrong> {
     Document::parse_with_options(text, options).or_else(|error| wrong(format!("это не XML: {error}")))
 }
 
-/// Judges depth and attributes before a tree is built. What is not well-formed is left to the parser.
+/// Checks the depth and attribute limits before a tree is built. Malformed XML is left to the parser.
 fn measure(mut rest: &str) -> Result<(), Wrong> {
-    // Of each open element: the declarations in scope.
+    // The number of namespace declarations in scope for each open element.
     let mut open: Vec<usize> = Vec::new();
     while let Some((_, tag)) = rest.split_once('<') {
         let skipped = [("!--", "-->"), ("![CDATA[", "]]>"), ("?", "?>"), ("/", ">")];
@@ -67,17 +68,18 @@ fn measure(mut rest: &str) -> Result<(), Wrong> {
     Ok(())
 }
 
-/// The elements within one that have this local name.
+/// Iterates over the child elements with this local name.
 pub fn children<'a, 'i>(node: Node<'a, 'i>, name: &'static str) -> impl Iterator<Item = Node<'a, 'i>> + Send {
     node.children().filter(move |child| child.is_element() && child.tag_name().name() == name)
 }
 
-/// The first of them.
+/// Returns the first child element with this local name.
 pub fn child<'a, 'i>(node: Node<'a, 'i>, name: &'static str) -> Option<Node<'a, 'i>> {
     children(node, name).next()
 }
 
-/// The only one of them: with two, one reader would check what another does not read.
+/// Returns the only child with this local name. Duplicates are an error, because one could be verified and
+/// the other read.
 pub fn only<'a, 'i>(node: Node<'a, 'i>, name: &'static str) -> Result<Node<'a, 'i>, Wrong> {
     let mut found = children(node, name);
     match (found.next(), found.next()) {
@@ -86,7 +88,7 @@ pub fn only<'a, 'i>(node: Node<'a, 'i>, name: &'static str) -> Result<Node<'a, '
     }
 }
 
-/// All of an element's own text, trimmed. Comments are not signed, so they must not cut it short.
+/// Returns an element's own text, joined and trimmed. Comments are unsigned, so they must not truncate it.
 pub fn text(node: Node<'_, '_>) -> String {
     let pieces = node.children().filter(Node::is_text).filter_map(|piece| piece.text());
     pieces.collect::<String>().trim().to_owned()
@@ -104,7 +106,7 @@ pub fn binary(node: Node<'_, '_>) -> Result<Vec<u8>, Wrong> {
     BASE64_STANDARD.decode(letters).or_else(|_| wrong(format!("{}: это не base64", node.tag_name().name())))
 }
 
-/// A text as it may stand in an element or between double quotes. What XML cannot carry becomes a space.
+/// Escapes text for an element or a double-quoted attribute. Characters that XML forbids become spaces.
 pub fn escaped(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for letter in text.chars() {
@@ -122,7 +124,7 @@ pub fn escaped(text: &str) -> String {
     out
 }
 
-/// At most so many characters of a text that others wrote, on one line.
+/// Collapses untrusted text to one line of at most `most` characters.
 pub fn line(text: &str, most: usize) -> String {
     let words = text
         .split(|letter: char| letter.is_control() || letter.is_whitespace())

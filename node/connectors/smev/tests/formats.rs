@@ -1,4 +1,5 @@
-//! The pure half of the connector against recorded samples, and against what must not be read.
+//! Tests the connector's parsing and signing formats against recorded samples and against input that must be
+//! rejected.
 
 #![allow(
     clippy::unwrap_used,
@@ -34,7 +35,7 @@ fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
     &text[from..from + text[from..].find(end).unwrap() + end.len()]
 }
 
-/// What the signer is asked about an answer to `GetResponse`.
+/// Extracts the signature to verify from a `GetResponse` envelope.
 fn claim(envelope: &str) -> Result<dsig::Claim, xml::Wrong> {
     let document = xml::parse(envelope.as_bytes())?;
     Signed::of_queue(received::body(&document, "GetResponse")?.unwrap(), Queue::Responses)?
