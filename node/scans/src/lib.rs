@@ -1,14 +1,13 @@
-//! Scans: what a file is, its pages as pictures, and pages of several files as one PDF (docs/administrator/scans.md).
+//! Processing of scans: recognising a file's type, rendering its pages as pictures, and composing pages of
+//! several files into one PDF (docs/administrator/scans.md).
 //!
-//! Files come from anybody, and decoders are where programs break. So a node never looks into a file: a [`Worker`] starts a
-//! process for each job, with bounded memory, time and output, and streams plain bytes to it through a pipe. Nothing is written to a disk.
+//! Files are untrusted and decoders are prone to bugs, so a node never parses a file itself. A [`Worker`]
+//! starts a process for each job, with bounded memory, time and output, and streams the plaintext to it
+//! through a pipe. Nothing is written to disk.
 //!
-//! Code map
-//! - `worker` the node's side: places, the process, its clock · `wire` what goes through the pipes · `refusal` why a file is not taken
-//! - `inside` what runs in the process: `bounds` first, then a reader per format
-//!
-//! Every page becomes a page of a PDF, with its compressed bytes as they are wherever PDF knows the compression (JPEG, CCITT). Composing
-//! puts such pages together, and drawing gives one to poppler's `pdftoppm`: what the officer sees is what the document will hold.
+//! Every page is converted to a PDF page, keeping its compressed bytes if PDF supports the compression (JPEG,
+//! CCITT). Composing joins such pages, and rendering passes one to poppler's `pdftoppm`, so the officer sees
+//! exactly what the document will contain.
 
 mod inside;
 mod refusal;
@@ -31,21 +30,21 @@ pub enum Kind {
     Jpeg,
     Png,
     Tiff,
-    /// A detached CMS signature in DER, PEM or base64. Only its form was looked at.
+    /// A detached CMS signature in DER, PEM or base64. Only its structure is checked.
     Signature,
     Xml,
     /// Anything else, office documents and archives among it.
     Other,
 }
 
-/// What becomes of a file of [`Kind::Other`].
+/// The policy for files of [`Kind::Other`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Others {
     Taken,
     Refused,
 }
 
-/// A file that may be kept.
+/// The type and page count of an accepted file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Recognised {
     pub kind: Kind,
@@ -65,10 +64,10 @@ pub enum Size {
 /// A page of one of the files of a job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Page {
-    /// Which file, from 0.
+    /// The index of the file in the job, from 0.
     pub file: usize,
-    /// Which of its pages, from 1.
+    /// The page number within the file, from 1.
     pub number: u32,
-    /// Quarter turns clockwise, beyond what the file itself says; counted modulo 4.
+    /// Clockwise quarter turns, modulo 4, added to the file's own orientation.
     pub turn: u8,
 }

@@ -1,9 +1,9 @@
-//! Why a file is not taken, in words that say what to do.
+//! The reasons for refusing a file, with messages that tell the user what to do.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// What the first bytes of a file, or the ending of its name, say that it is.
+/// A file's format, as detected from its first bytes or implied by its extension.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Content {
     Pdf,
@@ -14,7 +14,7 @@ pub enum Content {
     /// CMS with the signed document inside.
     Envelope,
     Xml,
-    /// Also docx, xlsx and odt.
+    /// A ZIP archive, including docx, xlsx and odt.
     Zip,
     OldOffice,
     OtherPicture,
@@ -25,7 +25,7 @@ pub enum Content {
 }
 
 impl Content {
-    /// Russian, English.
+    /// Returns the format's name in Russian and in English.
     fn words(self) -> (&'static str, &'static str) {
         match self {
             Self::Pdf => ("документ PDF", "a PDF document"),
@@ -46,22 +46,22 @@ impl Content {
     }
 }
 
-/// Why a file is not taken. Sending it again changes nothing.
+/// The reason that a file is refused. Retrying does not help.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Refusal {
     Empty,
-    /// The ending of the name promises one thing and the content is another.
+    /// The file's extension does not match its content.
     Misnamed {
         named: Content,
         is: Content,
     },
-    /// No scan, signature or XML, and the caller takes nothing else.
+    /// The file is not a scan, signature or XML, and the caller accepts nothing else.
     Unknown {
         is: Content,
     },
     /// A PDF that opens only with a password.
     Encrypted,
-    /// Unpacks to far more than any document does.
+    /// The file is a decompression bomb: it unpacks to far more than any real document.
     Inflates,
     TooManyPages {
         most: u32,
@@ -83,7 +83,7 @@ pub enum Refusal {
 }
 
 impl Refusal {
-    /// A word for programs.
+    /// Returns a stable code for programs.
     pub fn code(&self) -> &'static str {
         match self {
             Self::Empty => "empty",
@@ -101,7 +101,7 @@ impl Refusal {
         }
     }
 
-    /// For the officer. `Display` says the same in English.
+    /// Returns the message for the officer in Russian; `Display` gives it in English.
     pub fn russian(&self) -> String {
         match self {
             Self::Empty => "Файл пуст. Отсканируйте документ ещё раз.".into(),

@@ -1,11 +1,12 @@
-//! What goes through the pipes. In: an [`Order`] as a line of JSON, then each file in pieces. Out, after all was read: an [`Answer`] as a
-//! line of JSON, then the bytes of the result.
+//! The pipe protocol between a node and its worker process. The node sends an [`Order`] as a line of JSON,
+//! then each file in chunks. After reading everything, the worker sends an [`Answer`] as a line of JSON, then
+//! the result's bytes.
 
 use crate::{Limits, Others, Page, Recognised, Refusal, Size};
 use serde::{Deserialize, Serialize};
 use std::io::{self, Read};
 
-/// Bytes of a piece at most: all that the node holds of a file.
+/// Maximum size of a chunk, which is all that the node holds of a file at once.
 pub const PIECE_BYTES: usize = 64 * 1024;
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -24,14 +25,15 @@ pub enum Job {
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Answer {
     Recognised(Recognised),
-    /// So many bytes follow.
+    /// The result follows, with this many bytes.
     Made(u64),
     Refused(Refusal),
-    /// The machine's fault, not the file's.
+    /// The job failed because of the host, not the file.
     Failed(String),
 }
 
-/// Reads one file: pieces, each after its length, up to one of no bytes. So a file whose source failed is never taken for a whole one.
+/// Reads one file, sent as length-prefixed chunks ending with an empty one. A file whose source failed is
+/// thus never mistaken for a complete one.
 pub fn read_file(input: &mut impl Read) -> io::Result<Vec<u8>> {
     let mut file = Vec::new();
     loop {

@@ -1,4 +1,4 @@
-//! The node's side: a bounded number of processes at once, each with a clock beside it.
+//! The node's side of scan processing: it runs a bounded number of worker processes, each with a timeout.
 
 use crate::{
     Others, Page, Recognised, Refusal, SUBCOMMAND, Size,
@@ -17,29 +17,30 @@ use std::{
     time::Duration,
 };
 
-/// Jobs that wait for a place; more are told at once to come again. Each holds a thread.
+/// Limit on jobs waiting for a slot, each of which holds a thread. Further jobs fail at once as busy.
 const WAITING_MAX: usize = 64;
-/// Bytes of the line that an answer begins with.
+/// Size limit of the JSON line that starts an answer.
 const ANSWER_BYTES_MAX: u64 = 4_096;
-/// With this code a Rust program ends that panicked.
+/// The exit code of a Rust program that panicked.
 const PANICKED: i32 = 101;
 
-/// What one job may use, and how many run.
+/// The resource limits of one job, and the number of concurrent jobs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Limits {
-    /// Bytes of address space beyond the program itself; `pdftoppm` has as much again.
+    /// Bytes of address space beyond the program itself; `pdftoppm` gets the same again.
     pub memory: u64,
-    /// Time on a processor, in whole seconds.
+    /// CPU time, in whole seconds.
     pub cpu: Duration,
-    /// Time by the clock from the start of the process, which stands back on a busy machine; beyond it [`Error::Busy`].
+    /// Wall-clock time from the start of the process. The process has low priority, so exceeding this gives
+    /// [`Error::Busy`].
     pub time: Duration,
-    /// Bytes of a picture or a composed document.
+    /// Maximum bytes of a picture or a composed document.
     pub output: u64,
-    /// Pages of a file or a composed document.
+    /// Maximum pages of a file or a composed document.
     pub pages: u32,
-    /// Processes at once.
+    /// Maximum number of concurrent processes.
     pub at_once: usize,
-    /// How long a job waits for its place.
+    /// How long a job waits for a free slot.
     pub wait: Duration,
 }
 
@@ -62,15 +63,15 @@ impl Default for Limits {
 pub enum Error {
     #[error(transparent)]
     Refused(#[from] Refusal),
-    /// No place was free, or the clock ran out; ask again.
+    /// No slot was free, or the wall-clock limit expired; the job may be retried.
     #[error("too many files are being read at once")]
     Busy,
-    /// The machine, the source or the sink failed; nothing is known of the file.
+    /// The host, the source or the sink failed; this implies nothing about the file.
     #[error("the file could not be read: {0}")]
     Io(#[from] io::Error),
 }
 
-/// Starts a process for each job. Clones share the places. Every method blocks its thread.
+/// Runs each job in a new process. Clones share the concurrency limit. Every method blocks its thread.
 #[derive(Debug, Clone)]
 pub struct Worker {
     program: PathBuf,
@@ -79,17 +80,18 @@ pub struct Worker {
 }
 
 impl Worker {
-    /// Starts the running program again, even if a package has replaced its file since.
+    /// Creates a worker that runs the current executable, even if an upgrade has since replaced its file.
     pub fn own(limits: Limits) -> Self {
         Self::of("/proc/self/exe", limits)
     }
 
-    /// Starts `program` with the one argument [`SUBCOMMAND`].
+    /// Creates a worker that runs `program` with the single argument [`SUBCOMMAND`].
     pub fn of(program: impl Into<PathBuf>, limits: Limits) -> Self {
         Self { program: program.into(), limits, places: Arc::default() }
     }
 
-    /// What the file is, by its content, read to its end. An ending of `name` that promises something else is refused.
+    /// Reads a whole file and recognises its type by content. Refuses it if the extension of `name` implies
+    /// another type.
     pub fn recognise(&self, name: &str, others: Others, input: impl Read) -> Result<Recognised, Error> {
         match self.run(Job::Recognise { name: name.to_owned(), others }, [Ok(input)], &mut io::sink())? {
             Answer::Recognised(recognised) => Ok(recognised),
@@ -104,8 +106,8 @@ impl Worker {
         Ok(picture)
     }
 
-    /// Writes `pages` as one PDF; the same pages give the same bytes. `files` are opened one after the other. After an error, what was
-    /// written is worth nothing.
+    /// Writes `pages` as one PDF; the same pages always give the same bytes. `files` are opened one at a
+    /// time. After an error, discard the output.
     pub fn compose<R: Read>(
         &self,
         files: impl ExactSizeIterator<Item = io::Result<R>>,
@@ -157,17 +159,17 @@ impl Worker {
             drop(done);
             (said, watch.join().unwrap_or(false))
         });
-        // Only now: until it is waited for, its number is nobody else's.
+        // Reap the child only now, so that its id cannot be reused before the group is killed.
         let status = child.wait()?;
         match said? {
             Some(Answer::Refused(refusal)) => Err(refusal.into()),
             Some(Answer::Failed(why)) => Err(io::Error::other(why).into()),
             Some(answer) => Ok(answer),
-            // It had less of a processor than it may use: that says nothing of the file.
+            // It timed out within its CPU limit, so the host is busy; the file may be fine.
             None if late => Err(Error::Busy),
             None => Err(match (status.signal(), status.code()) {
                 (Some(libc::SIGXCPU), _) => Refusal::TooSlow.into(),
-                // How Rust ends without memory or stack.
+                // Rust aborts when it runs out of memory or stack.
                 (Some(libc::SIGABRT), _) => Refusal::TooMuchMemory.into(),
                 (Some(libc::SIGSEGV), _) | (_, Some(PANICKED)) => {
                     Refusal::Damaged { is: crate::Content::Unknown }.into()
@@ -187,7 +189,8 @@ fn end(group: u32) {
     }
 }
 
-/// Only a source's error is one: a process that stops reading has answered or ended, and that says more.
+/// Sends the job and its files. Only a source's error is returned; if the process stops reading, its answer
+/// or exit status is more informative.
 fn feed<R: Read>(
     mut to: ChildStdin,
     order: &Order,
@@ -218,7 +221,8 @@ fn feed<R: Read>(
     Ok(())
 }
 
-/// `None`: the process ended before it had said all.
+/// Reads the answer and copies its result to `output`. Returns `None` if the process ended before sending all
+/// of it.
 fn hear(from: ChildStdout, most: u64, output: &mut impl Write) -> Result<Option<Answer>, Error> {
     let mut from = BufReader::with_capacity(PIECE_BYTES, from);
     let mut line = Vec::new();
@@ -233,7 +237,7 @@ fn hear(from: ChildStdout, most: u64, output: &mut impl Write) -> Result<Option<
 
 #[derive(Debug, Default)]
 struct Places {
-    /// Running and waiting.
+    /// The numbers of running and of waiting jobs.
     count: Mutex<(usize, usize)>,
     freed: Condvar,
 }

@@ -1,4 +1,5 @@
-//! Holds somebody's signer against the contract. What it signs is checked by the built-in means, and the other way round.
+//! A conformance test of any signer against the socket contract. The signer's signatures are verified by the
+//! built-in implementation, and vice versa.
 
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::os::unix::net::UnixStream;
@@ -24,8 +25,8 @@ const EXAMPLE_512: &str = "1b54d01a4af5b9d5cc3d86d68d285462b19abc2475222f35c0851
 /// A rule of the contract, and how the signer broke it, if it did.
 pub type Finding = (&'static str, Result<()>);
 
-/// Tries every rule. `key` must have a certificate that the signer trusts. The rules about bad certificates are tried
-/// only with the folder of a trial authority whose `ca.pem` and `crl.pem` the signer was given.
+/// Checks every rule. The signer must trust the certificate of `key`. The rules about invalid certificates
+/// run only if `trial` names a trial authority whose `ca.pem` and `crl.pem` the signer has.
 pub async fn run(socket: &Path, key: &str, trial: Option<&Path>) -> Vec<Finding> {
     let signer = &Signer::new(socket);
     let hello = async {
@@ -141,7 +142,7 @@ fn connect(socket: &Path) -> Result<BufReader<UnixStream>> {
     Ok(BufReader::new(stream))
 }
 
-/// The reason of the next answer; none for a greeting.
+/// Reads the next response. Returns its refusal reason, or `None` for a successful `hello`.
 fn next(connection: &mut BufReader<UnixStream>) -> Result<Option<Reason>> {
     let mut line = String::new();
     connection.read_line(&mut line)?;
@@ -195,7 +196,7 @@ fn side_by_side(socket: &Path) -> Result<()> {
     })
 }
 
-/// Both kinds of signature by a holder of the trial authority, as the signer judges them.
+/// Makes a raw and a CMS signature with a trial key and returns the signer's verification of each.
 async fn judged(signer: &Signer, folder: &Path, holder: &str) -> Result<[Result<Verified, Error>; 2]> {
     let key = trial::key(folder, holder)?;
     let (raw, detached) = (gost::sign(&key.private, &mut &*CONTENT)?, cms::sign(&key, &mut &*CONTENT)?);
@@ -225,7 +226,7 @@ async fn earlier(signer: &Signer, folder: &Path) -> Result<()> {
         let signature = cms::sign(&trial::key(folder, holder)?, &mut &*CONTENT)?;
         Ok(signer.verify_cms_from(CONTENT, CONTENT.len() as u64, &signature, Some(moment)).await)
     };
-    // Counted from a certificate, so that the folder's age does not matter.
+    // Count from the certificate's start, so that the trial folder's age does not matter.
     let issued = at("officer", jiff::Timestamp::now().as_second()).await??.not_before;
     let between = issued + 500 * 86_400;
     same(at("expired", between).await??.revoked_later, None)?;

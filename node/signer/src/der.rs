@@ -1,4 +1,4 @@
-//! As much ASN.1 as CMS needs. Written as DER; read as BER, since CryptoPro leaves lengths open.
+//! The minimal ASN.1 that CMS needs. It writes DER but reads BER, because CryptoPro uses indefinite lengths.
 
 use jiff::Timestamp;
 
@@ -14,7 +14,7 @@ pub const FIRST: u8 = 0xa0;
 
 const DEEPEST: usize = 32;
 
-/// One value of somebody's bytes.
+/// One parsed ASN.1 value, borrowed from untrusted bytes.
 #[derive(Clone, Copy)]
 pub struct Item<'a> {
     pub tag: u8,
@@ -23,7 +23,7 @@ pub struct Item<'a> {
 }
 
 impl<'a> Item<'a> {
-    /// The value with which `bytes` begin.
+    /// Parses the value at the start of `bytes`.
     pub fn read(bytes: &'a [u8]) -> Option<Self> {
         Self::read_at(bytes, 0)
     }
@@ -52,7 +52,7 @@ impl<'a> Item<'a> {
         Some(Self { tag, body: &whole[start..], whole })
     }
 
-    /// The values inside, if this one has the tag.
+    /// Returns the nested values, if this value has the given tag.
     pub fn parts(self, tag: u8) -> Option<Vec<Item<'a>>> {
         let (mut rest, mut parts) = ((self.tag == tag).then_some(self.body)?, Vec::new());
         while !rest.is_empty() {
@@ -68,7 +68,7 @@ impl<'a> Item<'a> {
     }
 }
 
-/// A value of this tag whose body is the pieces joined.
+/// Encodes a value with this tag and the concatenated pieces as its body.
 pub fn put(tag: u8, pieces: &[&[u8]]) -> Vec<u8> {
     let body = pieces.concat();
     let mut value = vec![tag];

@@ -1,7 +1,8 @@
-//! Brings the GOST engine into this process, and into no other.
+//! Loads OpenSSL's GOST engine into this process only.
 //!
-//! OpenSSL loads engines from the file that `OPENSSL_CONF` names. Programs with an OpenSSL of their own crash on that
-//! variable, so nobody is asked to set it: the program starts itself anew with the variable, and the file is a pipe.
+//! OpenSSL loads engines from the file that `OPENSSL_CONF` names. That variable crashes programs that bundle
+//! their own OpenSSL, so operators are not asked to set it. Instead the program re-executes itself with the
+//! variable pointing at a pipe.
 
 use std::io::Write as _;
 use std::os::unix::process::CommandExt as _;
@@ -13,8 +14,8 @@ use openssl::hash::MessageDigest;
 const ENTERED: &str = "OKNO_SIGNER_ENGINE_ASKED";
 const CONFIGURATION: &str = "openssl_conf = all\n[all]\nengines = engines\n[engines]\ngost = gost\n[gost]\nengine_id = gost\ndefault_algorithms = ALL\ninit = 1\n";
 
-/// Returns once GOST algorithms are there. Call it first in `main`: it may replace the process by itself (the id stays),
-/// and takes its standard input.
+/// Makes the GOST algorithms available. Call it first in `main`: it may re-execute the process (keeping its
+/// id) and replaces its standard input.
 pub fn enter() -> Result<()> {
     if std::env::var_os(ENTERED).is_none() {
         let (reader, mut writer) = std::io::pipe()?;

@@ -1,4 +1,4 @@
-//! Digests and signatures over digests, by the engine.
+//! GOST digests and raw signatures, computed by OpenSSL's GOST engine.
 
 use std::io::{self, Read};
 
@@ -16,7 +16,7 @@ pub struct Key {
     pub issuers: Vec<X509>,
 }
 
-/// 1.2.643.7.1.1, and below it `family.number`.
+/// Returns the encoded OID `1.2.643.7.1.1.family.number`.
 pub const fn oid(family: u8, number: u8) -> [u8; 8] {
     [0x2a, 0x85, 0x03, 0x07, 0x01, 0x01, family, number]
 }
@@ -57,7 +57,7 @@ pub fn method(algorithm: Algorithm) -> Result<MessageDigest, Refusal> {
         .ok_or_else(|| failure("no GOST engine"))
 }
 
-/// Digests of the content by each algorithm, from one reading of it.
+/// Computes the content's digest with each algorithm, reading it once.
 pub fn digests(algorithms: &[Algorithm], content: &mut dyn Read) -> Result<Vec<Vec<u8>>, Refusal> {
     let mut hashers = algorithms
         .iter()
@@ -85,7 +85,7 @@ pub fn digest(algorithm: Algorithm, content: &mut dyn Read) -> Result<Vec<u8>, R
     Ok(digests(&[algorithm], content)?.concat())
 }
 
-/// s‖r over the content.
+/// Signs the content and returns the raw signature s‖r.
 pub fn sign(key: &PKey<Private>, content: &mut dyn Read) -> Result<Vec<u8>, Refusal> {
     let digest = digest(algorithm_of(key)?, content)?;
     let (mut context, mut signature) = (PkeyCtx::new(key).map_err(failure)?, Vec::new());
@@ -94,7 +94,8 @@ pub fn sign(key: &PKey<Private>, content: &mut dyn Read) -> Result<Vec<u8>, Refu
     Ok(signature)
 }
 
-/// Whether the certificate's key made this signature over this digest. Says nothing about the certificate.
+/// Verifies a raw signature over a digest with the certificate's key. The certificate itself is not
+/// validated.
 pub fn verify(certificate: &X509Ref, digest: &[u8], signature: &[u8]) -> Result<(), Refusal> {
     if signature.len() != 2 * digest.len() {
         return Err(Refusal::new(
@@ -105,7 +106,7 @@ pub fn verify(certificate: &X509Ref, digest: &[u8], signature: &[u8]) -> Result<
     let key = certificate.public_key().map_err(failure)?;
     let mut context = PkeyCtx::new(&key).map_err(failure)?;
     context.verify_init().map_err(failure)?;
-    // The engine tells a wrong signature as an error.
+    // The engine reports an invalid signature as an error.
     match context.verify(digest, signature) {
         Ok(true) => Ok(()),
         Ok(false) | Err(_) => {

@@ -18,7 +18,7 @@ struct Arguments {
     /// The settings: socket, keys, trusted authorities, revocation lists.
     #[arg(long, value_name = "FILE", default_value = "/etc/okno-signer/signer.toml")]
     config: PathBuf,
-    /// Read the settings and every file that they name, say what is wrong, and end.
+    /// Check the settings and every file that they name, report problems and exit.
     #[arg(long)]
     check: bool,
     #[command(subcommand)]
@@ -27,19 +27,19 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
-    /// Make an authority for trying things out, with keys, good and bad certificates and a signer.toml.
+    /// Create a trial certificate authority with keys, valid and invalid certificates and a signer.toml.
     Trial {
-        /// The folder. One that has an authority keeps it.
+        /// The folder of the authority. An existing authority is left unchanged.
         #[arg(long)]
         dir: PathBuf,
         /// Revoke this holder's certificate as of now.
         #[arg(long, value_name = "NAME")]
         revoke: Option<String>,
-        /// Issue the revocation list anew, in force for so many days; a negative number makes it outdated.
+        /// Reissue the revocation list, valid for this many days; a negative number makes it outdated.
         #[arg(long, value_name = "DAYS", allow_negative_numbers = true)]
         list_days: Option<i16>,
     },
-    /// Hold a running signer, this one or another make, against the contract. Ends with 1 if a rule is broken.
+    /// Test a running signer, of any vendor, against the contract. Exits with 1 if a rule is broken.
     Conform {
         /// The signer's socket.
         #[arg(long)]

@@ -1,4 +1,4 @@
-//! Keys and trust as read from their files, and the answer to each call.
+//! The signer's backend: the keys and trust store loaded from files, and the handling of each call.
 
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -15,7 +15,7 @@ use crate::gost::{self, Key, failure};
 use crate::settings::{KeyFiles, Settings, files};
 use crate::trust::{List, Trust, certificates_in, moment};
 
-/// How long before a certificate runs out it is spoken of, in seconds.
+/// How long before a certificate expires warnings begin, in seconds.
 const NOTICE: i64 = 30 * 86_400;
 
 pub struct Means {
@@ -23,7 +23,7 @@ pub struct Means {
     trust: Trust,
 }
 
-/// What stands under `ok`.
+/// The payload of a successful response, sent under the JSON key `ok`.
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
 pub enum Given {
@@ -33,7 +33,7 @@ pub enum Given {
 }
 
 impl Means {
-    /// Reads every file. The error names the first that is wrong.
+    /// Loads all keys, certificates and revocation lists. The error names the first invalid file.
     pub fn load(settings: &Settings) -> Result<Self> {
         let trusted = files(&settings.trusted)?
             .iter()
@@ -53,7 +53,8 @@ impl Means {
         })
     }
 
-    /// What an administrator should mend, a sentence each. None of it stops the signer: others judge its signatures.
+    /// Returns the problems that an administrator should fix, one sentence each. None stops the signer,
+    /// because recipients validate its signatures.
     pub fn warnings(&self) -> Vec<String> {
         let now = jiff::Timestamp::now().as_second();
         let keys = self.keys.iter().filter_map(|(name, key)| {

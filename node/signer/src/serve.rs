@@ -1,4 +1,4 @@
-//! The socket: a thread for each connection, and one that reads changed files anew.
+//! The Unix socket server: one thread per connection, and one that reloads changed files.
 
 use std::fs::Permissions;
 use std::io::{self, BufRead as _, BufReader, Read as _, Write as _};
@@ -16,14 +16,14 @@ use crate::means::{Given, Means};
 use crate::settings::{Settings, files};
 
 const MAX_CONNECTIONS: usize = 128;
-/// A connection that says nothing, or takes no answer, for so long is closed.
+/// Read and write timeout, after which an idle or stalled connection is closed.
 const SILENCE: Duration = Duration::from_secs(120);
 const LOOK_AT_FILES: Duration = Duration::from_secs(1);
 const REPEAT_WARNINGS: Duration = Duration::from_secs(3600);
 
 type Current = RwLock<Arc<Means>>;
 
-/// Serves until the process is ended. It keeps nothing, so any signal will do.
+/// Serves until the process is terminated. It has no state to save, so any signal is safe.
 pub fn serve(settings: Settings) -> Result<()> {
     let seen = stamps(&settings);
     let current = Arc::new(RwLock::new(Arc::new(Means::load(&settings)?)));
@@ -84,7 +84,7 @@ fn converse(stream: &UnixStream, current: &Current) -> io::Result<()> {
         if (&mut reader).take(MAX_LINE as u64).read_until(b'\n', &mut line)? == 0 {
             return Ok(());
         }
-        // After these refusals nobody knows where the next call begins: the connection ends.
+        // After these refusals the start of the next call is unknown, so the connection is closed.
         if line.len() == MAX_LINE && line.last() != Some(&b'\n') {
             return reply(
                 stream,
@@ -113,7 +113,7 @@ fn converse(stream: &UnixStream, current: &Current) -> io::Result<()> {
         let answer = means(current).answer(&request.call, &mut content);
         io::copy(&mut content, &mut io::sink())?;
         if content.limit() > 0 {
-            // A signature over the half that came must not leave.
+            // Never return a signature over truncated content.
             return reply(
                 stream,
                 Err(Refusal::new(Reason::BadRequest, "the content ended before its stated length")),

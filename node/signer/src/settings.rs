@@ -1,4 +1,4 @@
-//! `signer.toml`.
+//! The signer's settings file, `signer.toml`.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -6,11 +6,11 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use serde::Deserialize;
 
-/// The signer's settings. Paths count from the file's folder.
+/// The signer's settings. Paths are relative to the file's folder.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
-    /// Where it listens. The owner and the group of the process may connect, and whoever connects may sign.
+    /// The socket to listen on. The process's owner and group may connect, and anyone who connects may sign.
     pub socket: PathBuf,
     /// Files, or folders of files, with the certificates of trusted authorities.
     #[serde(default)]
@@ -24,14 +24,14 @@ pub struct Settings {
     pub keys: BTreeMap<String, KeyFiles>,
 }
 
-/// What a check gives when an authority's revocation list is missing or outdated.
+/// The verification policy when an authority's revocation list is missing or outdated.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum WithoutList {
-    /// `revocation-unknown`.
+    /// Refuses with `revocation-unknown`.
     #[default]
     Refuse,
-    /// Good, with `revocation_checked: false`. What an outdated list names stays revoked.
+    /// Accepts with `revocation_checked: false`. Certificates on an outdated list still count as revoked.
     Accept,
 }
 
@@ -65,7 +65,8 @@ impl Settings {
     }
 }
 
-/// The files that these paths name. Of a folder: those not hidden, so that a download can be renamed into place.
+/// Expands paths to files. Hidden files in a folder are skipped, so that a download can be renamed into
+/// place.
 pub(crate) fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>> {
     let mut files = Vec::new();
     for path in paths {

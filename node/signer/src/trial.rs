@@ -21,7 +21,7 @@ use crate::settings::KeyFiles;
 use crate::trust::{List, certificates_in};
 
 const DAY: i64 = 86_400;
-/// Days from now.
+/// The validity period of good certificates, in days from now.
 const GOOD: (i64, i64) = (-800, 3650);
 const RUN_OUT: (i64, i64) = (-400, -30);
 
@@ -58,7 +58,8 @@ const HOLDERS: [(&str, Subject); 9] = [
     ("foreign", OFFICER),
 ];
 
-/// Makes the authority, its holders and `signer.toml` in the folder. A folder that has them is left as it is: false.
+/// Creates the authority, its holders' keys and `signer.toml` in the folder. Returns false, changing nothing,
+/// if they already exist.
 pub fn make(folder: &Path) -> Result<bool> {
     if folder.join("signer.toml").exists() {
         return Ok(false);
@@ -88,7 +89,8 @@ pub fn make(folder: &Path) -> Result<bool> {
     Ok(true)
 }
 
-/// Issues the revocation list anew, in force for `days` (outdated if negative), with one more holder revoked as of now.
+/// Reissues the revocation list, valid for `days` (outdated if negative), optionally revoking one more holder
+/// as of now.
 pub fn relist(folder: &Path, revoke: Option<&str>, days: i64) -> Result<()> {
     let now = Timestamp::now().as_second();
     let mut revoked: Vec<_> =
@@ -145,7 +147,8 @@ fn list(folder: &Path, revoked: Vec<(Vec<u8>, i64)>, until: i64) -> Result<()> {
     )
 }
 
-/// The safe interface cannot name a curve to the engine, but the engine reads a number on a named curve.
+/// Generates a key. The safe API cannot pass a curve to the engine, so this imports a random number as a
+/// PKCS#8 key on a named curve.
 fn new_key() -> Result<PKey<Private>> {
     const CRYPTOPRO_A: &[u8] = b"\x2a\x85\x03\x02\x02\x23\x01";
     let mut secret = [0; 32];
@@ -160,7 +163,7 @@ fn new_key() -> Result<PKey<Private>> {
     ))?)
 }
 
-/// A holder's key and certificate, or without an issuer an authority's.
+/// Issues a key and certificate: a holder's, or a self-signed authority's if there is no `issuer`.
 fn issue(subject: Subject, issuer: Option<&Key>, days: (i64, i64)) -> Result<Key> {
     let private = new_key()?;
     let mut name = X509Name::builder()?;
@@ -202,7 +205,7 @@ fn keep(folder: &Path, name: &str, key: &Key) -> Result<()> {
     write(&folder.join(format!("{name}.pem")), &key.certificate.to_pem()?, 0o644)
 }
 
-/// Whole or not at all: a running signer may be looking.
+/// Writes a file atomically, because a running signer may be reading it.
 fn write(path: &Path, bytes: &[u8], mode: u32) -> Result<()> {
     let part = path.with_added_extension("part");
     let written = std::fs::File::options()

@@ -1,4 +1,4 @@
-//! Judges a certificate for a moment: chain, dates, use, revocation.
+//! Validates a certificate at a given time: its chain, validity period, key usage and revocation.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -16,9 +16,9 @@ use x509_parser::prelude::{CertificateRevocationList, FromDer as _, X509Certific
 use crate::gost::failure;
 use crate::settings::WithoutList;
 
-/// How many issuers' verdicts on one list are remembered.
+/// Limit on the cached signature checks of one revocation list, one per issuer.
 const REMEMBERED: usize = 16;
-/// How many chains are remembered.
+/// Limit on the number of cached chains.
 const CHAINS_MAX: usize = 256;
 
 pub struct Trust {
@@ -26,7 +26,8 @@ pub struct Trust {
     trusted: Vec<X509>,
     pub lists: Vec<List>,
     without_list: WithoutList,
-    /// By a certificate's DER: its chain from the store alone, which no moment and no list changes. SMEV signs every message with one.
+    /// Cached chains by certificate DER. They are built from the store alone, so they do not depend on the
+    /// time or on revocation lists. SMEV signs every message with the same certificate.
     chains: Mutex<HashMap<Vec<u8>, Vec<X509>>>,
 }
 
@@ -34,12 +35,12 @@ pub struct Trust {
 pub struct List {
     signed: X509Crl,
     pub issuer: String,
-    /// When the next one is due.
+    /// The list's `nextUpdate`, in seconds since 1970.
     pub until: Option<i64>,
-    /// A list of changes alone cannot say that a certificate is good.
+    /// False for a delta list, which cannot prove that a certificate is not revoked.
     whole: bool,
     revoked: HashMap<Vec<u8>, i64>,
-    /// Whether a certificate's key signed this list. Lists have megabytes: each is digested once.
+    /// Whether an issuer's key signed this list, cached by the issuer's DER, because lists have megabytes.
     signed_by: Mutex<HashMap<Vec<u8>, bool>>,
 }
 
@@ -114,7 +115,7 @@ impl Trust {
         Ok(Self { store: store.build(), trusted, lists, without_list, chains: Mutex::default() })
     }
 
-    /// Reads a certificate, unless it was read before.
+    /// Parses a certificate, or takes it from the chain cache.
     pub fn certificate(&self, der: &[u8]) -> Option<X509> {
         self.remembered(der).and_then(|chain| chain.into_iter().next()).or_else(|| X509::from_der(der).ok())
     }
@@ -123,7 +124,8 @@ impl Trust {
         self.chains.lock().unwrap_or_else(PoisonError::into_inner).get(der).cloned()
     }
 
-    /// Whose certificate it is, if it was good at `at`. `carried` may help to build the chain and is not trusted.
+    /// Validates a certificate at time `at` and returns its holder's details. The untrusted `carried`
+    /// certificates may help to build the chain.
     pub fn judge(&self, certificate: &X509, carried: &[X509], at: i64) -> Result<Verified, Refusal> {
         let chain = self.chain(certificate, carried)?;
         let encoded =
@@ -203,7 +205,7 @@ impl Trust {
         })
     }
 
-    /// From the certificate up to a trusted one.
+    /// Returns the chain from the certificate up to a trusted one.
     fn chain(&self, certificate: &X509, carried: &[X509]) -> Result<Vec<X509>, Refusal> {
         if !carried.is_empty() {
             return self.built(certificate, carried);
@@ -254,7 +256,7 @@ impl Trust {
             by.issued(last) == openssl::x509::X509VerifyResult::OK
                 && by.public_key().and_then(|key| last.verify(&key)).unwrap_or(false)
         };
-        // A root ends it, also where its renewed certificate has the same key.
+        // A root ends the chain, even if a renewed certificate of it has the same key.
         self.trusted.iter().find(|by| !chain.contains(by) && issued(by)).filter(|_| !issued(last))
     }
 }
@@ -270,7 +272,7 @@ fn parts(name: &X509NameRef) -> impl Iterator<Item = (String, String)> {
     })
 }
 
-/// A name for people to read.
+/// Formats a distinguished name for display.
 pub fn written(name: &X509NameRef) -> String {
     parts(name).map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ")
 }

@@ -105,7 +105,7 @@ impl Trial {
         assert!(good, "openssl {line}: {said}");
     }
 
-    /// What the signer says to a signature that `openssl cms` makes with these options.
+    /// Signs with `openssl cms` using these options and returns the signer's verification.
     async fn of_openssl(&self, options: &str) -> Result<okno_signing::Verified, Error> {
         self.openssl(&format!("cms -sign -binary -in text -out made.sig {options}"));
         self.signer.verify_cms(TEXT, &signature_der(&self.read("made.sig")).unwrap()).await
@@ -237,7 +237,7 @@ async fn openssl_takes_our_signatures_and_we_take_its() {
         ),
         Reason::Mismatch
     );
-    // The last has open lengths, as CryptoPro writes them.
+    // The last form has indefinite lengths, as CryptoPro writes them.
     for form in [
         "-outform PEM",
         "-outform DER -noattr",
@@ -325,7 +325,7 @@ async fn lists_are_read_anew_and_an_outdated_or_strange_one_decides_nothing() {
     assert!(says(&officer, "was revoked").await);
     assert!(trial.good("--config signer.toml --check").contains("is outdated since"));
 
-    // The same name, another key.
+    // Install a list from an authority with the same name but another key.
     trial.write("crl.pem", &Trial::new().read("crl.pem"));
     until(async || says(&system, "no revocation list").await).await;
 }

@@ -1,14 +1,16 @@
-//! ZIP, and with it docx, xlsx and odt (PKWARE's APPNOTE 4.3): unpacked once into nothing, because the sizes that it states may lie.
+//! Checks ZIP files, including docx, xlsx and odt (PKWARE's APPNOTE 4.3). They are unpacked once and the
+//! output discarded, because the declared sizes may be false.
 
 use crate::{Content, Refusal};
 use flate2::read::DeflateDecoder;
 use std::io::{self, Read};
 
-/// Bytes that any file may unpack to,
+/// The base number of bytes that any archive may unpack to.
 const UNPACKED_FLOOR: u64 = 128 << 20;
-/// and so many more for each of its own. Text shrinks tenfold, nothing but zeros a thousandfold.
+/// Additional unpacked bytes allowed per byte of the archive. Text compresses tenfold; only runs of zeros
+/// reach a thousandfold.
 const UNPACKED_PER_BYTE: u64 = 20;
-/// Archives within archives: an authority's set holds documents, which hold tables.
+/// Limit on nested archives. An authority's archive may hold documents that embed spreadsheets.
 const DEPTH_MAX: usize = 4;
 const DAMAGED: Refusal = Refusal::Damaged { is: Content::Zip };
 
@@ -31,7 +33,7 @@ fn walk(bytes: &[u8], left: &mut u64, depth: usize) -> Result<(), Refusal> {
         return Err(Refusal::Unsupported { what: "ZIP64".into() });
     }
     let mut entries = 0;
-    // As far as the directory goes, whatever it says of its length: that is what unpackers do.
+    // Read all directory entries regardless of the declared count, as unpackers do.
     while bytes.get(at..at + 4) == Some(b"PK\x01\x02") {
         let (locked, method) = (number(bytes, at + 8, 2)? & 1 == 1, number(bytes, at + 10, 2)?);
         let (stated, local) = (number(bytes, at + 24, 4)? as u64, number(bytes, at + 42, 4)?);

@@ -1,19 +1,21 @@
-//! What the process takes upon itself before it reads the first byte of a file. `pdftoppm` inherits the limits and the priority.
+//! The resource limits that the worker process sets on itself before reading a file. `pdftoppm` inherits the
+//! limits and the priority.
 
 use crate::Limits;
 use std::io;
 
-/// Far behind the node, and still some share of a machine that is busy.
+/// The process's nice value: well below the node's priority, but still with some CPU on a busy host.
 const NICE: libc::c_int = 10;
 
 #[allow(unsafe_code)]
 pub fn enter(limits: &Limits) -> io::Result<()> {
-    // The node's unit makes it the last to be ended for want of memory; this process is the first. Not every kernel lets us say so.
+    // The node's unit makes it the OOM killer's last choice; make this process the first. Some kernels do not
+    // allow it.
     let _ = std::fs::write("/proc/self/oom_score_adj", "1000");
-    // The program's code and what its allocator has reserved count as address space, and are not the file's doing.
+    // Add the address space already in use, by code and the allocator, to the job's limit.
     let statm = std::fs::read_to_string("/proc/self/statm")?;
     let pages: u64 = statm.split(' ').next().and_then(|pages| pages.parse().ok()).unwrap_or(0);
-    // SAFETY: asks for a number.
+    // SAFETY: `sysconf` takes no pointers and only returns a number.
     let page_bytes = u64::try_from(unsafe { libc::sysconf(libc::_SC_PAGESIZE) }).unwrap_or(4_096);
     let memory = (pages * page_bytes).saturating_add(limits.memory);
     let cpu = limits.cpu.as_secs().max(1);
@@ -21,7 +23,7 @@ pub fn enter(limits: &Limits) -> io::Result<()> {
         (libc::RLIMIT_AS, memory, memory),
         // The signal of the soft limit says why the process ended.
         (libc::RLIMIT_CPU, cpu, cpu + 2),
-        // No plain byte reaches a disk, neither in a file nor in a dump.
+        // Keep plaintext off the disk by forbidding both files and core dumps.
         (libc::RLIMIT_FSIZE, 0, 0),
         (libc::RLIMIT_CORE, 0, 0),
     ];
@@ -44,11 +46,11 @@ pub fn enter(limits: &Limits) -> io::Result<()> {
     unsafe {
         // A write to a file fails instead of ending the process: fontconfig tries to keep a cache.
         libc::signal(libc::SIGXFSZ, libc::SIG_IGN);
-        // Dumps that go to a program pass by their limit.
+        // Core dumps piped to a program ignore `RLIMIT_CORE`.
         libc::prctl(libc::PR_SET_DUMPABLE, 0 as libc::c_ulong);
         // Fails only where the priority is lower already.
         libc::setpriority(libc::PRIO_PROCESS, 0, NICE);
-        // For when the node has died with its clock.
+        // A fallback timeout, in case the node has died and cannot kill this process.
         libc::alarm(alarm);
     }
     Ok(())

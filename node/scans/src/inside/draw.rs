@@ -32,7 +32,7 @@ pub fn draw(pdf: &[u8], size: Size) -> Result<Vec<u8>, Fault> {
         .map_err(|error| {
             io::Error::other(format!("pdftoppm (package poppler-utils) does not start: {error}"))
         })?;
-    // It reads all before it writes anything. If it stops reading, its end says why.
+    // `pdftoppm` reads all input before writing. If it stops reading, its exit status gives the reason.
     if let Some(mut input) = child.stdin.take() {
         let _ = input.write_all(pdf);
     }

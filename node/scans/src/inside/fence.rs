@@ -1,12 +1,12 @@
-//! Shuts the process off from the node's keys and data, by Landlock: a file that takes over a decoder finds nothing but itself.
-//! `pdftoppm` inherits the fence.
+//! A Landlock sandbox that cuts the worker process off from the node's keys and data, so that a file
+//! exploiting a decoder cannot read them. `pdftoppm` inherits the sandbox.
 
 use landlock::{
     ABI, Access, AccessFs, AccessNet, Ruleset, RulesetAttr, RulesetCreatedAttr, RulesetError, RulesetStatus,
     Scope, path_beneath_rules,
 };
 
-/// Programs, their libraries, and fonts. What a machine lacks is left out.
+/// The paths that stay readable: programs, libraries and fonts. Paths missing on the host are skipped.
 const READABLE: [&str; 8] = [
     "/usr",
     "/bin",
@@ -18,8 +18,8 @@ const READABLE: [&str; 8] = [
     "/dev/urandom",
 ];
 
-/// Fences the calling thread and what it starts, as far as the kernel can: files from Linux 5.13 on, TCP from 6.7, signals from
-/// 6.12. False: the kernel has no Landlock.
+/// Sandboxes the calling thread and its children as far as the kernel supports: files from Linux 5.13, TCP
+/// from 6.7, signals from 6.12. Returns false if the kernel has no Landlock.
 pub fn enter() -> Result<bool, RulesetError> {
     let abi = ABI::V6;
     let status = Ruleset::default()

@@ -1,4 +1,4 @@
-//! The process that looks into files. It does one job and ends.
+//! The worker process that parses files. It runs one job and exits.
 
 mod archive;
 mod bounds;
@@ -104,7 +104,7 @@ fn recognise(bytes: &[u8], name: &str, others: Others, limits: &Limits) -> Resul
     Ok(Recognised { kind, pages })
 }
 
-/// One file is in memory at a time, beside the pages taken so far.
+/// Composes pages into one PDF. Only one input file is in memory at a time, besides the pages already added.
 fn compose(input: &mut impl Read, files: usize, pages: &[Page]) -> Result<Vec<u8>, Fault> {
     let mut composed = Composed::new();
     let mut order = vec![None; pages.len()];
@@ -120,7 +120,7 @@ fn compose(input: &mut impl Read, files: usize, pages: &[Page]) -> Result<Vec<u8
     Ok(composed.finish(&order.ok_or_else(|| io::Error::other("a page of a file that was not sent"))?)?)
 }
 
-/// Makes pages of one file pages of `composed`.
+/// Adds pages of one file to `composed` and returns their object ids.
 fn add(composed: &mut Composed, bytes: &[u8], pages: &[Page]) -> Result<Vec<lopdf::ObjectId>, Refusal> {
     let is = sniff::content(bytes);
     if is == Content::Pdf {
