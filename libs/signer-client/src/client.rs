@@ -1,4 +1,4 @@
-//! Asking a signer: a few connections, kept between calls and made anew when they break.
+//! The signer's client, with a small pool of connections that are reused and reopened when they break.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -16,25 +16,25 @@ use crate::contract::{
 };
 
 const CONNECTIONS: usize = 8;
-/// What a call may take, its wait for a connection included, before its content counts.
+/// Base timeout of a call, including the wait for a connection. Time for the content is added to it.
 const PATIENCE: Duration = Duration::from_secs(20);
-/// The slowest means that are waited for, in bytes a second.
+/// The slowest signer throughput that the timeout allows for, in bytes per second.
 const SLOWEST: u64 = 1 << 20;
 
-/// Why a call gave nothing.
+/// The reason that a call failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
-    /// Nothing is known about the signature: the signer is not there, is busy, broke off, or has no revocation list in
-    /// force. Try again.
+    /// The signer is unreachable or busy, broke the connection, or has no current revocation list. This
+    /// implies nothing about the signature, and the call may be retried.
     #[error("the signer gives no answer: {0}")]
     Away(String),
-    /// The signer said no, and would again.
+    /// The signer refused the call; retrying does not help.
     #[error("the signer refuses: {0}")]
     Refused(Refusal),
 }
 
 impl Error {
-    /// Whether the same call may succeed later.
+    /// Returns true if the same call may succeed later.
     pub fn is_away(&self) -> bool {
         matches!(self, Self::Away(_))
     }
@@ -80,7 +80,7 @@ impl Signer {
         &self.0.socket
     }
 
-    /// Who answers.
+    /// Returns the signer's protocol version and product name.
     pub async fn hello(&self) -> Result<Hello, Error> {
         self.call(Call::Hello, Content::Bytes(&[])).await
     }
@@ -90,7 +90,7 @@ impl Signer {
         self.value(Call::Certificate { key: key.into() }, Content::Bytes(&[])).await
     }
 
-    /// GOST R 34.11-2012 of 256 bits by the signer's means.
+    /// Has the signer compute the 256-bit GOST R 34.11-2012 digest.
     pub async fn digest(&self, content: &[u8]) -> Result<Vec<u8>, Error> {
         self.digest_by(Algorithm::Gost256, content).await
     }
@@ -186,8 +186,9 @@ impl Signer {
     async fn exchange(&self, line: &[u8], mut content: Content<'_>) -> io::Result<Vec<u8>> {
         let _place = self.0.places.acquire().await.map_err(io::Error::other)?;
         let kept = self.idle().pop().filter(|_| matches!(content, Content::Bytes(_)));
-        // A kept connection may have been closed since. Calls change nothing, so bytes can be sent again; a stream cannot
-        // be read twice, and takes a new connection in the kept one's place.
+        // A pooled connection may have been closed. Calls have no side effects, so in-memory content can be
+        // resent. A stream cannot be read twice, so it always uses a new connection, which replaces a pooled
+        // one.
         if let Some(mut connection) = kept
             && let Ok(answer) = ask(&mut connection, line, &mut content).await
         {

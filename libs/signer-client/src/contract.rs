@@ -1,4 +1,5 @@
-//! What travels over the socket: a line of JSON and `length` bytes of content one way, a line of JSON back.
+//! The signer's wire protocol. A request is a line of JSON followed by `length` bytes of content; a response
+//! is a line of JSON.
 
 use std::fmt;
 
@@ -22,7 +23,7 @@ pub struct Request {
     pub length: u64,
 }
 
-/// What is asked. Keys are named by the signer's own settings; times are seconds since 1970, UTC.
+/// The operation of a request. Keys are named in the signer's settings; times are seconds since 1970, UTC.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "call", rename_all = "kebab-case")]
 pub enum Call {
@@ -42,7 +43,7 @@ pub enum Call {
     VerifyRaw {
         certificate: Base64,
         signature: Base64,
-        /// The moment for which the certificate is judged; now if absent.
+        /// The time at which the certificate is validated; now if absent.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         at: Option<i64>,
     },
@@ -74,7 +75,7 @@ pub enum Answer<T> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
     pub version: u32,
-    /// What the means call themselves.
+    /// The name and version of the signing product.
     pub means: String,
 }
 
@@ -94,23 +95,24 @@ pub struct Verified {
     pub issuer: String,
     /// Lower-case hexadecimal, whole bytes, without leading zero bytes.
     pub serial: String,
-    /// Eleven digits.
+    /// The holder's СНИЛС, as eleven digits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snils: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ogrn: Option<String>,
     pub not_before: i64,
     pub not_after: i64,
-    /// DER.
+    /// The signing certificate, in DER.
     pub certificate: Base64,
-    /// False if no list in force was at hand and the signer is set to accept that, or the certificate itself is trusted.
+    /// False if there was no current revocation list and the signer is configured to accept that, or if the
+    /// certificate itself is a trust anchor.
     pub revocation_checked: bool,
-    /// When the certificate was revoked, if that was after the moment asked about.
+    /// The time when the certificate was revoked, if that was after the time of validation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revoked_later: Option<i64>,
 }
 
-/// A no, with a reason for programs and a text for logs.
+/// A refused call, with a reason for programs and a text for logs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[error("{reason}: {text}")]
 pub struct Refusal {
@@ -125,11 +127,11 @@ impl Refusal {
     }
 }
 
-/// Why not. Where several hold, the first of this list is named.
+/// The reason for a refusal. If several apply, the first in this list is reported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Reason {
-    /// The line is no call of the contract.
+    /// The line is not a valid request.
     BadRequest,
     TooLarge,
     /// Too many calls at once: try again.
@@ -137,7 +139,7 @@ pub enum Reason {
     UnknownKey,
     /// The signature or the certificate cannot be read.
     Malformed,
-    /// Not GOST R 34.10-2012.
+    /// The algorithm is not GOST R 34.10-2012.
     UnsupportedAlgorithm,
     /// The signature is not over this content, or not by this certificate's key.
     Mismatch,
@@ -148,15 +150,15 @@ pub enum Reason {
     /// The certificate is not one for signing.
     WrongUsage,
     Revoked,
-    /// No revocation list in force is at hand. Asking again helps once it is.
+    /// No current revocation list is available. A retry succeeds once there is one.
     RevocationUnknown,
-    /// The means failed, or named a reason that this version does not know: try again.
+    /// The signer failed, or gave a reason unknown to this version. The call may be retried.
     #[serde(other)]
     Failure,
 }
 
 impl Reason {
-    /// The word on the wire.
+    /// Returns the reason's name in the protocol.
     pub fn word(self) -> &'static str {
         match self {
             Self::BadRequest => "bad-request",
@@ -176,7 +178,8 @@ impl Reason {
         }
     }
 
-    /// Whether this says nothing about the signature, so that the same call may succeed later.
+    /// Returns true if the reason is temporary and implies nothing about the signature, so the same call may
+    /// succeed later.
     pub fn passes(self) -> bool {
         matches!(self, Self::Busy | Self::Failure | Self::RevocationUnknown)
     }

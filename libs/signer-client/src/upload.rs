@@ -1,4 +1,4 @@
-//! Signatures as people's programs write them into `.sig` files.
+//! Decodes `.sig` files in the formats that users' signing programs write.
 
 use base64::Engine as _;
 

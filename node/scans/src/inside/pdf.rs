@@ -1,4 +1,5 @@
-//! PDF (ISO 32000-1): checking one that came, and making one of pictures and of others' pages.
+//! PDF (ISO 32000-1): validates an uploaded file, and composes a new one from pictures and pages of other
+//! PDFs.
 
 use super::{picture::Picture, sniff};
 use crate::{Content, Page, Refusal};
@@ -11,15 +12,15 @@ use std::{
 
 /// Bytes that a stream may unpack to. A picture may have what its pixels need, up to [`PICTURE_BYTES_MAX`].
 const STREAM_BYTES_MAX: usize = 64 << 20;
-/// A3 in colour at 600 dpi.
+/// Limit on an unpacked picture: enough for A3 in colour at 600 dpi.
 const PICTURE_BYTES_MAX: usize = 256 << 20;
 /// Bytes that all streams but pictures may unpack to together.
 const STREAMS_BYTES_MAX: usize = 512 << 20;
-/// Levels of the tree of pages.
+/// Limit on the depth of the page tree.
 const DEPTH_MAX: usize = 64;
 /// The longer side of A4, in points.
 const A4_LONG: f32 = 842.0;
-/// Cameras and screenshots say 72 or 96 dpi without meaning it; a fax has 98.
+/// The lowest resolution that is trusted. Cameras and screenshots claim an arbitrary 72 or 96 dpi; a fax has 98.
 const RESOLUTION_MIN: f32 = 97.0;
 const DAMAGED: Refusal = Refusal::Damaged { is: Content::Pdf };
 
@@ -32,7 +33,8 @@ fn inflates(error: &lopdf::Error) -> bool {
     )
 }
 
-/// One that only forbids changes opens without a password, and is taken: authorities send such.
+/// Parses a PDF. One that is encrypted only to forbid changes opens without a password and is accepted,
+/// because authorities send such files.
 pub fn open(bytes: &[u8]) -> Result<Document, Refusal> {
     match Document::load_mem_with_options(bytes, LoadOptions::with_max_decompressed_size(STREAM_BYTES_MAX)) {
         Ok(document) if document.trailer.has(b"Encrypt") && !document.was_encrypted() => {
@@ -45,7 +47,7 @@ pub fn open(bytes: &[u8]) -> Result<Document, Refusal> {
     }
 }
 
-/// The number of pages, after every stream was unpacked once.
+/// Validates a PDF by unpacking every stream once, and returns its number of pages.
 pub fn check(bytes: &[u8], most: u32) -> Result<u32, Refusal> {
     let document = open(bytes)?;
     let pages = document.page_iter().take(most as usize + 1).count() as u32;
@@ -74,14 +76,14 @@ pub fn check(bytes: &[u8], most: u32) -> Result<u32, Refusal> {
             _ => {}
         }
     }
-    // The reader mends what it can, and would take the first half of a file for all of it.
+    // The parser repairs what it can and would accept a truncated file, so require the end marker.
     let last =
         bytes.iter().rposition(|byte| *byte != 0 && !byte.is_ascii_whitespace()).map_or(0, |at| at + 1);
     let ends = sniff::holds(&bytes[last.saturating_sub(4_096)..last], b"%%EOF");
     if pages == 0 || !ends { Err(DAMAGED) } else { Ok(pages) }
 }
 
-/// A PDF in the making. It holds no date and no random id.
+/// A PDF being composed. It has no date or random id, so the output is deterministic.
 pub struct Composed {
     document: Document,
     tree: ObjectId,
@@ -94,10 +96,10 @@ impl Composed {
         Self { document, tree }
     }
 
-    /// A page of the picture's own size, or as long as A4 if it states none.
+    /// Adds a page of the picture's physical size, or with A4's long side if its resolution is unknown.
     pub fn picture(&mut self, picture: Picture, turn: u8) -> ObjectId {
         let (across, down) = (picture.pixels.0 as f32, picture.pixels.1 as f32);
-        // Points of a pixel.
+        // The size of a pixel in points.
         let (x, y) = match picture.resolution {
             Some((x, y)) if x.min(y) >= RESOLUTION_MIN => (72.0 / x, 72.0 / y),
             _ => (A4_LONG / across.max(down), A4_LONG / across.max(down)),
@@ -185,14 +187,14 @@ impl Composed {
     }
 }
 
-/// What a page says itself, or the nearest branch above it.
+/// Returns a page attribute, from the page itself or its nearest ancestor in the page tree.
 fn inherited<'a>(source: &'a Document, page: &'a Dictionary, key: &str) -> Option<&'a Object> {
     let above = |node: &&'a Dictionary| node.get_deref(b"Parent", source).and_then(Object::as_dict).ok();
     std::iter::successors(Some(page), above).take(DEPTH_MAX).find_map(|node| node.get(key.as_bytes()).ok())
 }
 
-/// The resources without the pictures and patterns that `streams` do not name. Pages often share one list of them, and a page that the
-/// officer has left out must not travel on unseen.
+/// Returns the resources without the pictures and patterns that `streams` do not use. Pages often share one
+/// resource list, and content of a page that the officer removed must not remain hidden in the file.
 fn used<'a>(
     source: &'a Document,
     resources: &'a Object,
@@ -211,7 +213,7 @@ fn used<'a>(
             let found = lists.iter().filter_map(|(_, list)| list.as_ref()?.get_deref(&name, source).ok());
             let found: Vec<&Object> = found.collect();
             if !found.is_empty() && named.insert(name) {
-                // A drawing without resources of its own uses these.
+                // A form XObject without its own resources uses these.
                 let drawings = found.into_iter().filter_map(|object| object.as_stream().ok());
                 streams.extend(drawings.filter(|one| one.dict.has(b"BBox") && !one.dict.has(b"Resources")));
             }
@@ -227,7 +229,7 @@ fn used<'a>(
     Ok(kept.into())
 }
 
-/// The name that follows a slash; `#20` in it is a space.
+/// Decodes the PDF name that follows a slash; for example, `#20` is a space.
 fn name_at(bytes: &[u8]) -> Vec<u8> {
     let end = bytes.iter().position(|byte| byte.is_ascii_whitespace() || b"\0()<>[]{}%".contains(byte));
     let (mut rest, mut name) = (&bytes[..end.unwrap_or(bytes.len())], Vec::new());
@@ -240,7 +242,7 @@ fn name_at(bytes: &[u8]) -> Vec<u8> {
     name
 }
 
-/// Objects of one file on their way into another, each once.
+/// The state of copying objects from one PDF into another, each only once.
 struct Copying<'a> {
     source: &'a Document,
     ids: HashMap<ObjectId, ObjectId>,
@@ -252,7 +254,7 @@ impl Copying<'_> {
         match object {
             Object::Array(items) => items.iter_mut().for_each(|item| self.rename(item, target)),
             Object::Dictionary(dict) | Object::Stream(Stream { dict, .. }) => {
-                // The other parts of a form's field lie on other pages.
+                // A form field's other widgets are on other pages, so do not copy them.
                 dict.remove(b"Kids");
                 dict.iter_mut().for_each(|(_, value)| self.rename(value, target));
             }

@@ -1,4 +1,4 @@
-//! Pictures as PDF holds them; JPEG and PNG.
+//! Pictures as PDF image objects, and their conversion from JPEG and PNG.
 
 use crate::{Content, Refusal};
 use flate2::{Compression, write::ZlibEncoder};
@@ -15,7 +15,7 @@ use zune_jpeg::{
     zune_core::{bytestream::ZCursor, colorspace::ColorSpace, options::DecoderOptions},
 };
 
-/// Pixels of a page: A3 at 600 dpi has 70 million, a drawing of A0 at 300 dpi 140.
+/// Limit on the pixels of a page. A3 at 600 dpi has 70 million, A0 at 300 dpi 140 million.
 const PIXELS_MAX: u64 = 150_000_000;
 
 /// A page that is a picture.
@@ -24,7 +24,7 @@ pub struct Picture {
     pub pixels: (u32, u32),
     /// Dots per inch across and down, if the file says.
     pub resolution: Option<(f32, f32)>,
-    /// As EXIF and TIFF count, 1 to 8.
+    /// The EXIF/TIFF orientation, 1 to 8.
     pub orientation: u8,
     pub parts: Vec<Part>,
 }
@@ -38,7 +38,7 @@ pub struct Part {
 }
 
 impl Part {
-    /// `how` names the filter and whatever else `data` needs.
+    /// Wraps encoded image data. `how` is the stream dictionary with the filter and its parameters.
     pub fn new(pixels: (u32, u32), colours: u8, bits: u8, mut how: Dictionary, data: Vec<u8>) -> Self {
         let space = match colours {
             1 => "DeviceGray",
@@ -54,7 +54,7 @@ impl Part {
         Self { at: (0, 0), pixels, image: Stream::new(how, data) }
     }
 
-    /// Rows of samples, packed without loss.
+    /// Compresses rows of raw samples losslessly.
     pub fn packed(pixels: (u32, u32), colours: u8, bits: u8, samples: &[u8]) -> Result<Self, Refusal> {
         let mut packer = ZlibEncoder::new(Vec::new(), Compression::new(3));
         let data =
@@ -76,19 +76,19 @@ fn jpeg_decoder(bytes: &[u8], strict: bool) -> Result<JpegDecoder<ZCursor<&[u8]>
     decoder.decode_headers().map_err(|_| DAMAGED_JPEG)?;
     let info = decoder.info().ok_or(DAMAGED_JPEG)?;
     bounded((info.width.into(), info.height.into()))?;
-    // Brightness alone is the least work that still reads every byte.
+    // Decoding only luminance is the cheapest way to read every byte.
     if decoder.input_colorspace() == Some(ColorSpace::YCbCr) {
         decoder.set_options(options.jpeg_set_out_colorspace(ColorSpace::Luma));
     }
     Ok(decoder)
 }
 
-/// Decodes all of it. Unless `strict`, what is missing would be drawn grey.
+/// Validates a JPEG by decoding it fully. Unless `strict`, missing data is tolerated and would be drawn grey.
 pub fn check_jpeg(bytes: &[u8], strict: bool) -> Result<(), Refusal> {
     jpeg_decoder(bytes, strict)?.decode().map(drop).map_err(|_| DAMAGED_JPEG)
 }
 
-/// The file's own bytes: nothing is compressed twice.
+/// Wraps a JPEG's own bytes as a picture, without recompression.
 pub fn jpeg(bytes: &[u8]) -> Result<Picture, Refusal> {
     let decoder = jpeg_decoder(bytes, false)?;
     let info = decoder.info().ok_or(DAMAGED_JPEG)?;
@@ -96,7 +96,7 @@ pub fn jpeg(bytes: &[u8]) -> Result<Picture, Refusal> {
     let orientation = decoder.exif().and_then(|exif| Orientation::from_exif_chunk(exif));
     let mut how = dictionary! { "Filter" => "DCTDecode" };
     if info.components == 4 {
-        // Adobe writes inks inverted, and everybody follows.
+        // Adobe stores CMYK values inverted, and other writers follow it.
         how.set("Decode", [1, 0].repeat(4).into_iter().map(Object::Integer).collect::<Vec<_>>());
     }
     let resolution = match bytes.get(6..18) {
@@ -113,7 +113,8 @@ pub fn jpeg(bytes: &[u8]) -> Result<Picture, Refusal> {
     })
 }
 
-/// Parts in JPEG as one, compressed a second time. `rgb`: their samples are red, green and blue, whatever they say themselves.
+/// Joins JPEG parts into one by recompressing them. `rgb` means that their samples are RGB, whatever their
+/// headers declare.
 pub fn join_jpegs(pixels: (u32, u32), parts: &[Part], rgb: bool) -> Option<Part> {
     let mut whole = RgbImage::new(pixels.0, pixels.1);
     for part in parts {
@@ -128,13 +129,13 @@ pub fn join_jpegs(pixels: (u32, u32), parts: &[Part], rgb: bool) -> Option<Part>
     Some(Part::new(pixels, 3, 8, dictionary! { "Filter" => "DCTDecode" }, data))
 }
 
-/// The picture and its orientation.
+/// Decodes a PNG and returns the image and its orientation.
 pub fn decode_png(bytes: &[u8]) -> Result<(DynamicImage, u8), Refusal> {
     let refusal = |error| match error {
         ImageError::Limits(_) => Refusal::Inflates,
         _ => Refusal::Damaged { is: Content::Png },
     };
-    // The default bounds what texts and profiles unpack to.
+    // The default limits bound the unpacked size of text chunks and colour profiles.
     let mut decoder =
         PngDecoder::with_limits(Cursor::new(bytes), image::Limits::default()).map_err(refusal)?;
     bounded(decoder.dimensions())?;
@@ -159,7 +160,7 @@ pub fn png(bytes: &[u8]) -> Result<Picture, Refusal> {
     })
 }
 
-/// Lays pixels of `colours` samples and an opacity on white paper.
+/// Composites pixels, each with `colours` samples plus alpha, onto a white background.
 pub fn on_white(samples: &[u8], colours: usize) -> Vec<u8> {
     let laid = samples.chunks_exact(colours + 1).flat_map(|pixel| {
         let opacity = u32::from(pixel[colours]);

@@ -1,4 +1,5 @@
-//! The form of a CMS signature (RFC 5652), in BER, PEM or bare base64. Whether it is true, only a certified signer may say.
+//! Checks the structure of a CMS signature (RFC 5652) in BER, PEM or bare base64. Only a certified signer may
+//! decide whether it is valid.
 
 use crate::{Content, Refusal};
 use base64::{Engine, engine::general_purpose::STANDARD_NO_PAD};
@@ -6,11 +7,11 @@ use std::borrow::Cow;
 
 /// The identifier 1.2.840.113549.1.7.2, signedData, with its tag and length.
 const SIGNED_DATA: &[u8] = b"\x06\x09\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02";
-/// Elements of no stated length within each other.
+/// Limit on the nesting of indefinite-length elements.
 const DEPTH_MAX: usize = 32;
 const SET: u8 = 0x31;
 
-/// `None`: no CMS at all. One that is cut short still is a signature, and [`check`] refuses it.
+/// Detects a CMS signature, or returns `None`. A truncated one is still detected, and [`check`] refuses it.
 pub fn content(bytes: &[u8]) -> Option<Content> {
     let head = binary(&bytes[..bytes.len().min(512)])?;
     let length_bytes = match *head.get(1)? {
@@ -44,13 +45,14 @@ fn binary(bytes: &[u8]) -> Option<Cow<'_, [u8]>> {
         .filter(|byte| !byte.is_ascii_whitespace() && !matches!(byte, b'=' | 0))
         .collect();
     STANDARD_NO_PAD.decode(&letters).ok().map(Cow::Owned).or_else(|| {
-        // The beginning of a longer text.
+        // The input may be a prefix of a longer text, so drop an incomplete base64 group.
         letters.truncate(letters.len() / 4 * 4);
         STANDARD_NO_PAD.decode(&letters).ok().map(Cow::Owned)
     })
 }
 
-/// Is the signed document inside? `None`: not a whole SignedData with a signer.
+/// Returns true if the signed document is embedded, or `None` if this is not a complete SignedData with a
+/// signer.
 fn has_document(ber: &[u8]) -> Option<bool> {
     let info = children(element(ber, 0)?.1)?;
     let signed = children(element(info.get(1)?.1, 0)?.1)?;
@@ -69,7 +71,7 @@ fn children(mut body: &[u8]) -> Option<Vec<(u8, &[u8])>> {
     Some(all)
 }
 
-/// Tag, body, and what follows.
+/// Parses one BER element into its tag, its body and the remaining bytes.
 fn element(bytes: &[u8], depth: usize) -> Option<(u8, &[u8], &[u8])> {
     let ([tag, first], rest) = bytes.split_first_chunk()?;
     let (body, rest) = match *first {

@@ -1,9 +1,9 @@
-//! What a file is by its first bytes, and what its name promises.
+//! Detects a file's format from its first bytes, and the format that its extension implies.
 
 use super::signature;
 use crate::Content;
 
-/// Readers of PDF look so far for its header.
+/// Number of leading bytes examined; PDF readers search this far for the header.
 const HEAD_BYTES: usize = 1_024;
 
 pub fn holds(bytes: &[u8], part: &[u8]) -> bool {
@@ -56,17 +56,18 @@ fn text(head: &[u8]) -> Content {
     }
 }
 
-/// Markup in UTF-16 is ASCII with zeros between.
+/// Drops zero bytes, which turns UTF-16 markup into ASCII.
 fn narrow(bytes: &[u8]) -> Vec<u8> {
     bytes.iter().copied().filter(|byte| *byte != 0).collect()
 }
 
-/// Entities are how XML inflates in whoever reads it next; no document of the state exchange has any.
+/// Returns true if the XML declares entities, which could expand hugely in a later parser. No government
+/// exchange document uses them.
 pub fn declares_entities(bytes: &[u8]) -> bool {
     holds(&narrow(bytes), b"<!ENTITY")
 }
 
-/// `None`: the name promises nothing that we know.
+/// Returns the format implied by a file name's extension, or `None` if the extension is unknown.
 pub fn promised(name: &str) -> Option<Content> {
     Some(match name.trim().rsplit_once('.')?.1.to_ascii_lowercase().as_str() {
         "pdf" => Content::Pdf,
@@ -81,7 +82,7 @@ pub fn promised(name: &str) -> Option<Content> {
     })
 }
 
-/// Does the content keep the promise of the name?
+/// Returns true if the detected format is compatible with the one that the name implies.
 pub fn keeps(named: Content, is: Content) -> bool {
     named == is
         || (named == Content::Text && matches!(is, Content::Xml | Content::Signature | Content::Unknown))

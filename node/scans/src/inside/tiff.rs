@@ -1,5 +1,6 @@
-//! TIFF as office scanners write it (TIFF 6.0). A page of one strip in CCITT or JPEG goes into the PDF as it is, which also covers Group 3
-//! and reversed bits, unknown to the decoder; the others are joined, or decoded and packed again.
+//! TIFF as office scanners write it (TIFF 6.0). A single-strip page in CCITT or JPEG is embedded in the PDF
+//! unchanged, which also covers Group 3 and reversed bit order, unsupported by the decoder. Other pages are
+//! joined, or decoded and recompressed.
 
 use super::picture::{self, Part, Picture};
 use crate::{Content, Refusal};
@@ -39,7 +40,7 @@ impl From<TiffError> for Refusal {
     }
 }
 
-/// The number of pages, after each was read.
+/// Validates a TIFF by reading every page, and returns the number of pages.
 pub fn check(bytes: &[u8], most: u32) -> Result<u32, Refusal> {
     // Counting is quick, so it comes first.
     let mut tiff = Decoder::new(Cursor::new(bytes))?;
@@ -69,7 +70,7 @@ pub fn check(bytes: &[u8], most: u32) -> Result<u32, Refusal> {
     }
 }
 
-/// Page `wanted`, from 1.
+/// Converts page `wanted`, counted from 1, to a picture.
 pub fn page(bytes: &[u8], wanted: u32) -> Result<Picture, Refusal> {
     let mut tiff = Decoder::new(Cursor::new(bytes))?;
     let mut at = 1;
@@ -104,13 +105,15 @@ fn decoded(tiff: &mut Tiff<'_>) -> Result<Part, Refusal> {
     Part::packed(tiff.dimensions()?, colours, bits, &samples)
 }
 
-/// Strips or tiles as one picture: viewers round each to their own pixels, and thin lines get lost in the seams. `None`: they stay apart.
+/// Joins strips or tiles into one picture, because viewers round each part separately and lose thin lines at
+/// the seams. Returns `None` if they cannot be joined.
 fn joined(tiff: &mut Tiff<'_>, bytes: &[u8], parts: &[Part]) -> Option<Part> {
     let (pixels, tiled) = (tiff.dimensions().ok()?, tiff.get_chunk_type() == ChunkType::Tile);
     match number(tiff, Tag::Compression)? {
         JPEG => picture::join_jpegs(pixels, parts, number(tiff, Tag::PhotometricInterpretation) == Some(RGB)),
         GROUP_4 => {
-            // The decoder knows one order of bits, which the parts have: they take their places in a copy of the file.
+            // The decoder supports only the bit order that the parts now have, so write them into a copy of
+            // the file and decode that.
             let offsets =
                 tiff.get_tag_u64_vec(if tiled { Tag::TileOffsets } else { Tag::StripOffsets }).ok()?;
             let mut copy = bytes.to_vec();
@@ -208,7 +211,8 @@ fn as_they_are(tiff: &mut Tiff<'_>, bytes: &[u8]) -> Result<Option<Vec<Part>>, R
     Ok(Some(parts))
 }
 
-/// The JPEG of 1992's TIFF, which copiers still write: taken where it is one whole stream.
+/// Extracts old-style JPEG (TIFF of 1992), which copiers still write. It is supported only as a single
+/// stream.
 fn old_jpeg(tiff: &mut Tiff<'_>, bytes: &[u8]) -> Result<Vec<Part>, Refusal> {
     let (offsets, counts) =
         (tiff.get_tag_u64_vec(Tag::StripOffsets)?, tiff.get_tag_u64_vec(Tag::StripByteCounts)?);
@@ -224,7 +228,7 @@ fn old_jpeg(tiff: &mut Tiff<'_>, bytes: &[u8]) -> Result<Vec<Part>, Refusal> {
         .ok_or_else(|| Refusal::Unsupported { what: "TIFF: old JPEG in pieces".into() })
 }
 
-/// Colours of a pixel, bits of a sample, and the rows of the current page.
+/// Decodes the current page. Returns the colours per pixel, the bits per sample and the samples.
 fn samples(tiff: &mut Tiff<'_>) -> Result<(u8, u8, Vec<u8>), Refusal> {
     let unsupported = |what| Refusal::Unsupported { what: format!("TIFF: {what}") };
     let kind = tiff.colortype()?;

@@ -1,4 +1,4 @@
-//! Files through the real process: what they are, how their pages look, and what bad ones get.
+//! Tests the real worker process: recognising files, rendering pages and refusing bad files.
 
 mod samples;
 
@@ -36,7 +36,8 @@ fn refused(name: &str, bytes: &[u8]) -> Refusal {
     refusal(worker().recognise(name, Others::Taken, bytes))
 }
 
-/// Which quarters of a page are black, clockwise from the top left, and whether it stands upright.
+/// Renders a page. Returns its black quarters, numbered clockwise from the top left, and whether it is in
+/// portrait orientation.
 fn look(file: &[u8], number: u32, turn: u8) -> (Vec<usize>, bool) {
     let jpeg = worker().draw(file, number, turn, Size::Small).expect("drawn");
     let picture = image::load_from_memory(&jpeg).expect("a JPEG").to_luma8();
@@ -220,7 +221,7 @@ fn a_page_that_is_left_out_does_not_travel_on_unseen() {
     }
 }
 
-/// Says when it is first read, and fails when it is told to.
+/// A reader that signals its first read, then blocks until it is told to fail.
 struct Stalled(mpsc::Sender<()>, mpsc::Receiver<()>);
 
 impl Read for Stalled {

@@ -89,7 +89,7 @@ fn tiff_of(page: &GrayImage, pages: u32, bits: u32) -> Vec<u8> {
     bytes
 }
 
-/// As libtiff writes it, which is in most scanners.
+/// Re-encodes a TIFF with `tiffcp` from libtiff, which most scanners use.
 pub fn recoded(tiff: &[u8], arguments: &str) -> Vec<u8> {
     let folder = tempfile::tempdir().expect("a folder");
     let (from, to) = (folder.path().join("from.tif"), folder.path().join("to.tif"));
@@ -127,7 +127,8 @@ pub fn pdf(pages: u32) -> Vec<u8> {
     saved(document(pages, quarter()))
 }
 
-/// Three pages with one list of resources. The first draws its picture itself, the others through a drawing with and without that list.
+/// Returns three pages that share one resource list. The first draws its picture directly, the others through
+/// a form XObject with and without that list.
 pub fn pdf_with_shared_pictures() -> Vec<u8> {
     let mut document = document(3, quarter());
     let (resources, mut list) = (document.new_object_id(), dictionary! {});
