@@ -1,0 +1,93 @@
+//! The outer structure of a CMS signature: a `ContentInfo` that holds a `SignedData` (RFC 5652, section 5.1).
+
+use crate::{
+    Item,
+    tag::{FIRST, SEQUENCE, SET},
+};
+
+/// The object identifier `signedData`, 1.2.840.113549.1.7.2.
+pub const SIGNED_DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02";
+
+/// Returns true if `head` is the beginning of a CMS signature. The rest of the signature may be missing.
+pub fn begins_signed_data(head: &[u8]) -> bool {
+    let [SEQUENCE, first, rest @ ..] = head else { return false };
+    let length_bytes = if *first > 0x80 { usize::from(first & 0x7f) } else { 0 };
+    rest.get(length_bytes..).and_then(Item::read).is_some_and(|kind| kind.is_oid(SIGNED_DATA))
+}
+
+/// The parts of a `SignedData` that has at least one signer.
+#[derive(Debug)]
+pub struct SignedData<'a> {
+    /// The type of the signed content, followed by the content itself unless the signature is detached.
+    pub content: Vec<Item<'a>>,
+    /// The `[0]` value that holds the certificates.
+    pub certificates: Option<Item<'a>>,
+    /// The `SET` of `SignerInfo` values.
+    pub signers: Item<'a>,
+    /// True if the enclosing values have exactly the tags and fields of RFC 5652. Verification requires this.
+    pub conforms: bool,
+}
+
+impl<'a> SignedData<'a> {
+    /// Returns `None` unless `ber` starts with a complete `SignedData` that has a signer.
+    pub fn read(ber: &'a [u8]) -> Option<Self> {
+        let outer = Item::read(ber)?;
+        let info = outer.children()?;
+        let [kind, wrapper, ..] = info[..] else { return None };
+        let signed = Item::read(wrapper.body)?;
+        // The fields are version, digests, content, optional certificates and revocation lists, and signers.
+        let fields = signed.children()?;
+        let [_, _, content, ref optional @ .., signers] = fields[..] else { return None };
+        if signers.tag != SET || signers.body.is_empty() {
+            return None;
+        }
+        Some(Self {
+            content: content.children()?,
+            certificates: optional.first().copied().filter(|item| item.tag == FIRST),
+            signers,
+            conforms: info.len() == 2
+                && kind.is_oid(SIGNED_DATA)
+                && wrapper.parts(FIRST).is_some()
+                && [outer, signed, content].iter().all(|item| item.tag == SEQUENCE),
+        })
+    }
+
+    /// Returns true if the signed document is inside the signature.
+    pub fn is_attached(&self) -> bool {
+        self.content.len() > 1
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Builds a signature with indefinite lengths, as CryptoPro writes it.
+    fn streamed(document: &[u8], signers: &[u8]) -> Vec<u8> {
+        let open = |tag: u8, parts: &[&[u8]]| [&[tag, 0x80][..], &parts.concat(), &[0, 0]].concat();
+        let content = open(SEQUENCE, &[b"\x06\x01\x2a", document]);
+        let signed =
+            open(SEQUENCE, &[b"\x02\x01\x01\x31\x00", &content, b"\xa0\x00", &open(SET, &[signers])]);
+        open(SEQUENCE, &[b"\x06\x09", SIGNED_DATA, &open(FIRST, &[&signed])])
+    }
+
+    #[test]
+    fn detached_and_attached_signatures_are_distinguished() {
+        for (document, attached) in [(&b""[..], false), (b"\xa0\x03\x04\x01x", true)] {
+            let ber = streamed(document, b"\x30\x00");
+            let signed = SignedData::read(&ber).unwrap();
+            assert!(signed.conforms && signed.certificates.is_some());
+            assert_eq!(signed.is_attached(), attached);
+        }
+    }
+
+    #[test]
+    fn incomplete_signatures_are_recognised_but_not_read() {
+        let mut ber = streamed(b"", b"\x30\x00");
+        assert!(begins_signed_data(&ber[..13]) && !begins_signed_data(&ber[..12]));
+        assert!((0..ber.len()).all(|length| SignedData::read(&ber[..length]).is_none()));
+        assert!(SignedData::read(&streamed(b"", b"")).is_none(), "there is no signer");
+        ber[0] = SET;
+        assert!(!SignedData::read(&ber).unwrap().conforms);
+    }
+}
