@@ -5,14 +5,16 @@
 
 use std::io::Read;
 
+use okno_ber::Item;
+use okno_ber::cms::{SIGNED_DATA, SignedData};
+use okno_ber::tag::{FIRST, INTEGER, OCTETS, SEQUENCE, SET};
 use okno_signing::{Algorithm, Reason, Refusal};
 use openssl::x509::X509;
 
-use crate::der::{self, FIRST, INTEGER, Item, OCTETS, SEQUENCE, SET, put};
+use crate::der::{self, put};
 use crate::gost::{self, Key, failure};
 
 const DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x01";
-const SIGNED_DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x02";
 const CONTENT_TYPE: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x03";
 const MESSAGE_DIGEST: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x04";
 const SIGNING_TIME: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x09\x05";
@@ -129,12 +131,10 @@ struct SignerInfo<'a> {
 }
 
 fn parse(signature: &[u8]) -> Option<Parsed<'_>> {
-    let [kind, wrapped] = Item::read(signature)?.parts(SEQUENCE)?[..] else { return None };
-    let signed = wrapped.parts(FIRST).filter(|_| kind.is_oid(SIGNED_DATA))?.first()?.parts(SEQUENCE)?;
-    let [_, _, content, carried, .., signers] = signed[..] else { return None };
-    let carried = carried.parts(FIRST).filter(|all| all.len() <= MAX_CERTIFICATES)?;
-    let signers = signers.parts(SET).filter(|all| (1..=MAX_SIGNERS).contains(&all.len()))?;
-    if !content.parts(SEQUENCE)?.first()?.is_oid(DATA) {
+    let signed = SignedData::read(signature).filter(|signed| signed.conforms)?;
+    let carried = signed.certificates?.parts(FIRST).filter(|all| all.len() <= MAX_CERTIFICATES)?;
+    let signers = signed.signers.parts(SET).filter(|all| all.len() <= MAX_SIGNERS)?;
+    if !signed.content.first()?.is_oid(DATA) {
         return None;
     }
     let carried: Vec<(&[u8], X509)> =

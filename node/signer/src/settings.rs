@@ -6,6 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use serde::Deserialize;
 
+const FILE_BYTES_MAX: u64 = 1024 * 1024;
+
 /// The signer's settings. Paths are relative to the file's folder.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -46,8 +48,8 @@ pub struct KeyFiles {
 
 impl Settings {
     pub fn load(path: &Path) -> Result<Self> {
-        let text =
-            std::fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()))?;
+        let text = okno_settings::read_text(path, FILE_BYTES_MAX)
+            .with_context(|| format!("cannot read {}", path.display()))?;
         let mut settings: Self =
             toml::from_str(&text).with_context(|| format!("{} is wrong", path.display()))?;
         let folder = path.parent().unwrap_or(Path::new(""));
@@ -83,4 +85,27 @@ pub(crate) fn files(paths: &[PathBuf]) -> Result<Vec<PathBuf>> {
     }
     files.sort();
     Ok(files)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_file_is_read_in_the_encodings_of_windows_editors() {
+        let text = "socket = \"Ключи/signer.sock\"\r\n";
+        let marked = format!("\u{feff}{text}");
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("signer.toml");
+        for (encoding, bytes) in [
+            ("UTF-8", text.as_bytes().to_vec()),
+            ("UTF-8 with a byte order mark", marked.as_bytes().to_vec()),
+            ("UTF-16", marked.encode_utf16().flat_map(u16::to_le_bytes).collect()),
+            ("Windows-1251", b"socket = \"\xca\xeb\xfe\xf7\xe8/signer.sock\"\r\n".to_vec()),
+        ] {
+            std::fs::write(&path, bytes).unwrap();
+            let settings = Settings::load(&path).expect(encoding);
+            assert_eq!(settings.socket, folder.path().join("Ключи/signer.sock"), "{encoding}");
+        }
+    }
 }

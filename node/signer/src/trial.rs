@@ -7,6 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, Result};
 use base64::Engine as _;
 use jiff::Timestamp;
+use okno_ber::tag::{BITS, INTEGER, OCTETS, SEQUENCE};
 use okno_signing::Algorithm;
 use openssl::asn1::Asn1Time;
 use openssl::bn::{BigNum, MsbOption};
@@ -14,7 +15,7 @@ use openssl::pkey::{PKey, Private};
 use openssl::x509::extension::{AuthorityKeyIdentifier, BasicConstraints, KeyUsage, SubjectKeyIdentifier};
 use openssl::x509::{X509, X509Name};
 
-use crate::der::{self, BITS, INTEGER, OCTETS, SEQUENCE, put};
+use crate::der::{self, put};
 use crate::gost::{self, Key};
 use crate::means::load_key;
 use crate::settings::KeyFiles;

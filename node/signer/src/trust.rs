@@ -58,7 +58,7 @@ impl List {
     /// The lists of a file: DER, or any number in PEM.
     pub fn all_in(path: &Path) -> Result<Vec<Self>> {
         let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-        let lists: Option<Vec<Self>> = if bytes.first() == Some(&crate::der::SEQUENCE) {
+        let lists: Option<Vec<Self>> = if bytes.first() == Some(&okno_ber::tag::SEQUENCE) {
             Self::of(&bytes).map(|one| vec![one])
         } else {
             x509_parser::pem::Pem::iter_from_buffer(&bytes)
