@@ -337,8 +337,8 @@ impl Courier {
                 return;
             }
         }
-        let pause = RETRY_MIN_MS << pair.failures.min(16);
-        pair.head = Head::Ready { at: retry_at.unwrap_or(now + pause.min(RETRY_MAX_MS)) };
+        let pause = okno_backoff::delay_ms(RETRY_MIN_MS, RETRY_MAX_MS, pair.failures);
+        pair.head = Head::Ready { at: retry_at.unwrap_or(now + pause) };
     }
 
     fn on_buried(&mut self, key: &MessageKey, answer: &Answer, now: u64) {

@@ -43,7 +43,8 @@ pub struct Course {
     leaderless_since: Option<u64>,
     /// The reason why the last attempt was not applied.
     hindrance: Option<Cause>,
-    pause_ms: u64,
+    /// The number of pauses so far. Each is twice as long as the one before.
+    pauses: u32,
 }
 
 /// The action to take after an attempt.
@@ -62,7 +63,7 @@ impl Course {
             unknown: None,
             leaderless_since: None,
             hindrance: None,
-            pause_ms: PAUSE_MS,
+            pauses: 0,
         }
     }
 
@@ -97,8 +98,8 @@ impl Course {
             }
             other => return Step::End(self.end(other)),
         }
-        let pause_ms = self.pause_ms;
-        self.pause_ms = (pause_ms * 2).min(PAUSE_MAX_MS);
+        let pause_ms = okno_backoff::delay_ms(PAUSE_MS, PAUSE_MAX_MS, self.pauses);
+        self.pauses = self.pauses.saturating_add(1);
         Step::Again { pause_ms }
     }
 

@@ -11,6 +11,7 @@ use futures::{
     Stream,
     stream::{BoxStream, StreamExt},
 };
+use okno_backoff::Backoff;
 use okno_proto::okno::peer::v1::{LinkRequest, peer_service_client::PeerServiceClient};
 use std::{
     collections::BTreeMap,
@@ -53,7 +54,7 @@ impl Link {
     }
 
     async fn keep(&self) {
-        let mut retry = RETRY_FIRST;
+        let mut backoff = Backoff::new(RETRY_FIRST, RETRY_LAST);
         // The last error logged for each address, to avoid repeating it while they are tried in turn.
         let mut said = BTreeMap::new();
         for number in 1.. {
@@ -77,11 +78,11 @@ impl Link {
                 self.places.not_at(&address);
             }
             if began.elapsed() > SILENCE {
-                retry = RETRY_FIRST;
+                backoff.reset();
             }
+            let retry = backoff.next_delay();
             let jitter = retry.mul_f64(system::jitter() / 2.0);
             tokio::time::sleep(retry / 2 + jitter).await;
-            retry = (retry * 2).min(RETRY_LAST);
         }
     }
 

@@ -264,7 +264,7 @@ impl<H> Shard<H> {
         trouble.at.retain(|at| at + settings.panic_window_ms > now);
         trouble.at.push(now);
         let doublings = u32::try_from(trouble.at.len() - 1).unwrap_or(u32::MAX).min(16);
-        let pause = (settings.backoff_min_ms << doublings).min(settings.backoff_max_ms);
+        let pause = okno_backoff::delay_ms(settings.backoff_min_ms, settings.backoff_max_ms, doublings);
         trouble.until = now + pause;
         let count = trouble.at.len();
         tracing::error!(entity = %key, reason, count, "entity failed");

@@ -44,7 +44,7 @@ where
         let doublings = u32::try_from(restarts.len() - 1).unwrap_or(0);
         tokio::select! {
             () = stop.cancelled() => return,
-            () = tokio::time::sleep((PAUSE_MIN * 2u32.pow(doublings)).min(PAUSE_MAX)) => {}
+            () = tokio::time::sleep(okno_backoff::delay(PAUSE_MIN, PAUSE_MAX, doublings)) => {}
         }
     }
 }
