@@ -8,6 +8,7 @@ use crate::{
 };
 use anyhow::Result;
 use okno_api::offline::handle::Shared;
+use okno_backoff::Backoff;
 use okno_domain::outpost::Verdict;
 use okno_infra::systemd;
 use okno_runtime::office::Frame;
@@ -42,15 +43,17 @@ pub async fn ask(
     machine: &mut Machine,
     report: &watch::Sender<Report>,
 ) -> Result<Infallible> {
-    let mut refused_for = UNANSWERED;
+    let mut backoff = Backoff::new(UNANSWERED, REFUSED_MAX);
     loop {
         let ask = shared.with(|office, now| office.ask(now)).await;
         let began = Instant::now();
         let said = match exchange.ask(ask).await {
             Ok(said) => said,
             Err(none) => {
-                let pause = if none.refused { refused_for } else { UNANSWERED };
-                refused_for = (pause * 2).min(REFUSED_MAX);
+                if !none.refused {
+                    backoff.reset();
+                }
+                let pause = backoff.next_delay();
                 report.send_modify(|report| {
                     if report.trouble.is_empty() {
                         tracing::warn!(trouble = none.why, "the cluster is not heard");
@@ -61,7 +64,7 @@ pub async fn ask(
                 continue;
             }
         };
-        refused_for = UNANSWERED;
+        backoff.reset();
         let (verdict, news) = (said.standing.verdict, said.frame.as_ref().is_some_and(Frame::is_news));
         if verdict == Verdict::InCharge {
             machine.confirm_start()?;

@@ -17,8 +17,7 @@ use okno_web::Remote;
 use prometheus::{Registry, TextEncoder};
 use std::{
     fmt::Write as _,
-    io::{self, Read, Write},
-    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, TcpStream},
+    net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr},
     sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
@@ -117,17 +116,15 @@ async fn unlock(
 
 /// Sends a request to the operations port at `listen`: a POST if there is a body, otherwise a GET. Returns
 /// whether the status was 200, and the response text.
-pub fn ask(mut listen: SocketAddr, path: &str, body: Option<&str>) -> io::Result<(bool, String)> {
+pub fn ask(mut listen: SocketAddr, path: &str, body: Option<&str>) -> anyhow::Result<(bool, String)> {
     if listen.ip().is_unspecified() {
         listen.set_ip(if listen.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
     }
-    let mut stream = TcpStream::connect_timeout(&listen, Duration::from_secs(5))?;
-    stream.set_read_timeout(Some(ANSWER_WITHIN))?;
-    let (method, body) = body.map_or(("GET", ""), |body| ("POST", body));
-    let request = format!("{method} {path} HTTP/1.0\r\ncontent-length: {}\r\n\r\n{body}", body.len());
-    stream.write_all(request.as_bytes())?;
-    let mut answer = String::new();
-    stream.take(64 * 1024).read_to_string(&mut answer)?;
-    let (head, text) = answer.split_once("\r\n\r\n").ok_or_else(|| io::Error::other("that is no HTTP"))?;
-    Ok((head.split(' ').nth(1) == Some("200"), text.to_owned()))
+    let method = if body.is_some() { "POST" } else { "GET" };
+    let request = http::Request::builder().method(method).uri(path);
+    let request = request.body(body.unwrap_or_default().to_owned().into())?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+    let response =
+        runtime.block_on(okno_http::Client::plain(listen).fetch(request, ANSWER_WITHIN, 64 * 1024))?;
+    Ok((response.status() == StatusCode::OK, String::from_utf8_lossy(response.body()).into_owned()))
 }

@@ -9,7 +9,8 @@ use okno_pki::{Role, now, remarks};
 /// Checks the certificate files that the settings name, before the server starts.
 pub fn check_files(web: &WebSection) -> Vec<Finding> {
     let esia = crate::features::accounts::esia::protocol::certificates(&web.esia).err().map(Finding::fault);
-    esia.into_iter().chain(check_certificate(web)).collect()
+    let proxy = crate::features::accounts::esia::protocol::proxy(&web.esia).err().map(Finding::fault);
+    esia.into_iter().chain(proxy).chain(check_certificate(web)).collect()
 }
 
 fn check_certificate(web: &WebSection) -> Vec<Finding> {

@@ -6,6 +6,7 @@ use crate::{
     message::{Handler, Verdict},
     session::{self, Ended, Job},
 };
+use okno_backoff::Backoff;
 use okno_client::{Class, Client};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::mpsc;
@@ -85,7 +86,7 @@ pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: Can
         received,
         stop: stop.clone(),
     };
-    let mut pause = PAUSE_MIN;
+    let mut backoff = Backoff::new(PAUSE_MIN, PAUSE_MAX);
     loop {
         // If verdicts are still pending at shutdown, open one more stream to send them.
         if stop.is_cancelled() && life.book.is_idle() {
@@ -97,14 +98,14 @@ pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: Can
             Ended::Broken { served, reason } => {
                 tracing::info!(channel = life.setup.channel, reason, "the stream ended");
                 if served {
-                    pause = PAUSE_MIN;
+                    backoff.reset();
                 }
             }
             Ended::Refused(error) => {
                 // Only an operator can fix this, so warn and keep retrying.
                 tracing::warn!(channel = life.setup.channel, %error, "the cluster does not take this connector");
                 if error.class() == Class::Refused {
-                    pause = PAUSE_MAX;
+                    backoff.skip_to_max();
                 }
             }
         }
@@ -113,8 +114,7 @@ pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: Can
             life.abandon();
             return;
         }
-        let (waited, chance) = (pause, chance());
-        pause = (pause * 2).min(PAUSE_MAX);
+        let (waited, chance) = (backoff.next_delay(), chance());
         tokio::select! {
             () = stop.cancelled() => {}
             () = life.rest(waited.mul_f64(0.5 + chance / 2.0)) => {}

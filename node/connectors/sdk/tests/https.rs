@@ -260,6 +260,47 @@ async fn a_message_is_one_request_and_its_answer_comes_as_it_was_given() {
 }
 
 #[tokio::test]
+async fn tls_reaches_the_service_through_a_proxy() {
+    let bench = Bench::new();
+    let server = bench.server(Manner::Say(answer("200 OK", "x"))).await;
+    let (proxy, heads) = tunnelling_proxy(server.port).await;
+    bench.connector(server.port, USUAL);
+    let file = bench.folder.path().join("connector.toml");
+    let text = std::fs::read_to_string(&file).expect("the connector's file");
+    let more = format!("proxy = 'http://127.0.0.1:{proxy}'\nproxy_credentials_file = 'proxy.secret'\n");
+    std::fs::write(&file, text + &more).expect("written");
+    std::fs::write(bench.folder.path().join("proxy.secret"), "mfc:secret\n").expect("written");
+    assert!(settings::load(&file).is_err(), "a program that would ignore the proxy must not start");
+
+    let (settings, proxy) = settings::load_with_proxy(&file).expect("a good file");
+    let connector = HttpsConnector::with_proxy(settings.service, proxy).expect("good certificates");
+    assert!(matches!(ask(&connector).await, Verdict::Complete { .. }));
+    let head = heads.await.expect("the proxy was used");
+    assert!(head.starts_with(&format!("CONNECT 127.0.0.1:{} ", server.port)), "{head}");
+    assert!(head.contains("Basic bWZjOnNlY3JldA=="), "{head}");
+    // The proxy has served its only connection.
+    assert!(failed(&ask(&connector).await).starts_with("no connection: the proxy"));
+}
+
+/// Starts a proxy that tunnels one connection to `port`. Returns its own port and the head of the CONNECT request.
+async fn tunnelling_proxy(port: u16) -> (u16, tokio::task::JoinHandle<String>) {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
+    let own = listener.local_addr().expect("bound").port();
+    let task = tokio::spawn(async move {
+        let (mut near, _) = listener.accept().await.expect("a connection");
+        let mut head = Vec::new();
+        while !head.ends_with(b"\r\n\r\n") {
+            head.push(near.read_u8().await.expect("a request"));
+        }
+        let mut far = tokio::net::TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await.expect("the server");
+        near.write_all(b"HTTP/1.1 200 OK\r\n\r\n").await.expect("written");
+        let _closed = tokio::io::copy_bidirectional(&mut near, &mut far).await;
+        String::from_utf8(head).expect("text")
+    });
+    (own, task)
+}
+
+#[tokio::test]
 async fn a_server_that_drops_or_breaks_off_is_a_failure() {
     let bench = Bench::new();
     let whole = answer("200 OK", "0123456789");

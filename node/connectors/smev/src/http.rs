@@ -2,24 +2,13 @@
 //! response identifies its message.
 
 use crate::{Later, received::Glimpse, settings::Smev};
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, anyhow, bail};
 use bytes::Bytes;
 use http::{Request, Uri, header};
-use http_body_util::{BodyExt, Full};
-use hyper::client::conn::http1::{self, SendRequest};
-use hyper_util::rt::TokioIo;
-use rustls::pki_types::ServerName;
-use std::{
-    sync::{Arc, Mutex, PoisonError},
-    time::{Duration, Instant},
-};
-use tokio::{
-    io::{AsyncRead, AsyncWrite},
-    net::TcpStream,
-    sync::{OwnedSemaphorePermit, Semaphore},
-    time::timeout,
-};
-use tokio_rustls::TlsConnector;
+use http_body_util::Full;
+use okno_http::{Body, Client, ConnectError, Error, Options, Pool, Proxy};
+use std::{sync::Arc, time::Duration};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// Limit on idle connections. `IDLE_FOR` is shorter than any server's idle timeout, so that none closes
 /// during a call.
@@ -29,18 +18,12 @@ const HEAD_BYTES_MAX: usize = 64 * 1024;
 /// The timeout grows by one second per this many bytes, to allow for slow links.
 const BYTES_A_SECOND: u64 = 128 * 1024;
 
-type Connection = SendRequest<Full<Bytes>>;
-
 pub struct Http {
     url: Uri,
-    host: String,
-    port: u16,
-    tls: Option<(TlsConnector, ServerName<'static>)>,
-    connect: Duration,
+    client: Client,
     answer: Duration,
     answer_bytes_max: u64,
     kept_bytes_max: u64,
-    idle: Mutex<Vec<(Instant, Connection)>>,
     /// Allows only one oversized response in memory at a time.
     oversized: Arc<Semaphore>,
 }
@@ -65,36 +48,28 @@ fn silent(why: impl std::fmt::Display) -> Later {
 impl Http {
     pub fn new(smev: &Smev) -> Result<Self> {
         let url: Uri = smev.url.parse().context("smev.url")?;
-        let host = url.host().context("smev.url has no host")?.trim_matches(['[', ']']).to_owned();
-        let (tls, port) = match (url.scheme_str(), &smev.ca) {
-            (Some("http"), None) => (None, 80),
+        let tls = match (url.scheme_str(), &smev.ca) {
+            (Some("http"), None) => None,
             (Some("https"), Some(ca)) => {
-                let mut roots = rustls::RootCertStore::empty();
-                for certificate in crate::settings::certificates(ca)? {
-                    roots.add(certificate).context("smev.ca")?;
-                }
-                let config = rustls::ClientConfig::builder_with_provider(Arc::new(
-                    rustls::crypto::ring::default_provider(),
-                ))
-                .with_safe_default_protocol_versions()?
-                .with_root_certificates(roots)
-                .with_no_client_auth();
-                let name =
-                    ServerName::try_from(host.clone()).context("smev.url: the host is no name or address")?;
-                (Some((TlsConnector::from(Arc::new(config)), name)), 443)
+                Some(okno_http::tls_config(crate::settings::certificates(ca)?, None).context("smev.ca")?)
             }
             _ => bail!("smev.url: expected http://…, or https://… together with smev.ca"),
         };
-        Ok(Self {
-            port: url.port_u16().unwrap_or(port),
-            url,
-            host,
+        let options = Options {
             tls,
-            connect: Duration::from_millis(smev.connect_ms),
+            proxy: Proxy::from_settings(smev.proxy.as_deref(), smev.proxy_credentials_file.as_deref())
+                .map_err(|error| anyhow!("smev.{error}"))?,
+            connect_timeout: Duration::from_millis(smev.connect_ms),
+            head_bytes_max: HEAD_BYTES_MAX,
+            pool: Some(Pool { idle_max: IDLE_MAX, idle_timeout: IDLE_FOR }),
+            ..Options::default()
+        };
+        Ok(Self {
+            client: Client::new(&url, options).map_err(|error| anyhow!("smev.url: {error}"))?,
+            url,
             answer: Duration::from_millis(smev.answer_ms),
             answer_bytes_max: smev.answer_bytes_max,
             kept_bytes_max: smev.kept_bytes_max,
-            idle: Mutex::default(),
             oversized: Arc::new(Semaphore::new(1)),
         })
     }
@@ -107,11 +82,12 @@ impl Http {
             .header("SOAPAction", format!("\"urn:{operation}\""))
             .body(Full::new(envelope))
             .map_err(silent)?;
-        let mut connection = timeout(self.connect, self.connection())
-            .await
-            .map_err(|_| silent("не удаётся соединиться"))??;
-        let response = timeout(within, connection.send_request(request)).await;
-        let (head, body) = response.map_err(|_| silent("нет ответа"))?.map_err(silent)?.into_parts();
+        let response = self.client.send(request, within).await.map_err(|error| match error {
+            Error::Connect(ConnectError::Timeout(_)) => silent("не удаётся соединиться"),
+            Error::Timeout(_) => silent("нет ответа"),
+            other => silent(other),
+        });
+        let (head, body) = response?.into_parts();
         let content_type = head.headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
         let mut reply = Reply {
             status: head.status,
@@ -122,10 +98,6 @@ impl Http {
             oversized: None,
         };
         self.read(body, &mut reply).await?;
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        if idle.len() < IDLE_MAX {
-            idle.push((Instant::now(), connection));
-        }
         Ok(reply)
     }
 
@@ -135,14 +107,14 @@ impl Http {
 
     /// Reads a body to its end, even beyond the stored limit, because the id needed to acknowledge it comes
     /// last.
-    async fn read(&self, mut body: hyper::body::Incoming, reply: &mut Reply) -> Result<(), Later> {
+    async fn read(&self, mut body: Body, reply: &mut Reply) -> Result<(), Later> {
         let (mut kept, mut began) = (Vec::new(), tokio::time::Instant::now());
         loop {
-            let frame = tokio::time::timeout_at(began + self.time_for(reply.size), body.frame()).await;
-            let Some(frame) = frame.map_err(|_| silent("ответ не дошёл до конца"))? else {
+            let piece = tokio::time::timeout_at(began + self.time_for(reply.size), body.chunk()).await;
+            let Some(piece) = piece.map_err(|_| silent("ответ не дошёл до конца"))?.map_err(silent)?
+            else {
                 break;
             };
-            let Ok(piece) = frame.map_err(silent)?.into_data() else { continue };
             reply.size += piece.len() as u64;
             if reply.size > self.answer_bytes_max && reply.oversized.is_none() {
                 reply.oversized = Some(self.oversized.clone().acquire_owned().await.map_err(silent)?);
@@ -155,34 +127,37 @@ impl Http {
         reply.body = kept.into();
         Ok(())
     }
-
-    fn kept(&self) -> Option<Connection> {
-        let mut idle = self.idle.lock().unwrap_or_else(PoisonError::into_inner);
-        idle.retain(|(since, _)| since.elapsed() < IDLE_FOR);
-        idle.pop().map(|(_, connection)| connection)
-    }
-
-    async fn connection(&self) -> Result<Connection, Later> {
-        while let Some(mut connection) = self.kept() {
-            if connection.ready().await.is_ok() {
-                return Ok(connection);
-            }
-        }
-        let tcp = TcpStream::connect((self.host.as_str(), self.port))
-            .await
-            .map_err(|error| silent(error.kind()))?;
-        tcp.set_nodelay(true).map_err(|error| silent(error.kind()))?;
-        match &self.tls {
-            None => begin(tcp).await,
-            Some((tls, name)) => begin(tls.connect(name.clone(), tcp).await.map_err(silent)?).await,
-        }
-    }
 }
 
-async fn begin(wire: impl AsyncRead + AsyncWrite + Unpin + Send + 'static) -> Result<Connection, Later> {
-    let handshake = http1::Builder::new().max_buf_size(HEAD_BYTES_MAX).handshake(TokioIo::new(wire)).await;
-    let (connection, driver) = handshake.map_err(silent)?;
-    // It ends when the connection, or a response that is under way, is dropped.
-    tokio::spawn(driver);
-    Ok(connection)
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+
+    #[tokio::test]
+    async fn a_request_goes_through_the_configured_proxy() {
+        let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let settings =
+            |proxy| Smev { url: "http://smev.invalid:7500/ws".into(), proxy: Some(proxy), ..Smev::default() };
+        let error = Http::new(&settings("proxy".into())).err().unwrap();
+        assert_eq!(error.to_string(), "smev.proxy: expected http://host:port");
+
+        let http = Http::new(&settings(format!("http://{}", listener.local_addr().unwrap()))).unwrap();
+        let proxy = async {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            for (request, response) in [
+                ("CONNECT smev.invalid:7500 ", "HTTP/1.1 200 OK\r\n\r\n"),
+                ("POST /ws ", "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n<a/>"),
+            ] {
+                let mut head = Vec::new();
+                while !head.ends_with(b"\r\n\r\n") {
+                    head.push(stream.read_u8().await.unwrap());
+                }
+                assert!(head.starts_with(request.as_bytes()), "{}", head.escape_ascii());
+                stream.write_all(response.as_bytes()).await.unwrap();
+            }
+        };
+        let (reply, ()) = tokio::join!(http.post("Ack", Bytes::new()), proxy);
+        assert_eq!(reply.unwrap().body, "<a/>");
+    }
 }

@@ -134,8 +134,9 @@ impl Line {
             if Arc::strong_count(&self.asking) == 1 {
                 self.busy.notify_one();
             }
-            let pause = usual.saturating_mul(2_u32.saturating_pow(self.failures.load(Ordering::Relaxed)));
-            if self.stop.run_until_cancelled(sleep(pause.min(PAUSE_MAX).max(usual))).await.is_none() {
+            let pause =
+                okno_backoff::delay(usual, PAUSE_MAX.max(usual), self.failures.load(Ordering::Relaxed));
+            if self.stop.run_until_cancelled(sleep(pause)).await.is_none() {
                 return;
             }
         }

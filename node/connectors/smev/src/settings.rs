@@ -56,6 +56,10 @@ pub struct Smev {
     pub url: String,
     /// The CA certificate for an `https` URL.
     pub ca: Option<PathBuf>,
+    /// An outbound proxy for `url`, as `http://host:port`. FTP does not use it.
+    pub proxy: Option<String>,
+    /// A file with one line `user:password` for the proxy.
+    pub proxy_credentials_file: Option<PathBuf>,
     /// Files with the certificates by which SMEV signs.
     pub certificates: Vec<PathBuf>,
     /// The contents of `certificates`, in DER.
@@ -96,6 +100,8 @@ impl Default for Smev {
         Self {
             url: String::new(),
             ca: None,
+            proxy: None,
+            proxy_credentials_file: None,
             certificates: Vec::new(),
             pinned: Vec::new(),
             version: "1.3".into(),
@@ -214,6 +220,7 @@ fn parse(text: &str, folder: &Path) -> Result<(Attachment, Own)> {
         ensure!(matches!(port, Some(Ok(_))), "ftp.address: expected HOST:PORT");
     }
     smev.ca = smev.ca.map(|path| folder.join(path));
+    smev.proxy_credentials_file = smev.proxy_credentials_file.map(|path| folder.join(path));
     signer.socket = folder.join(signer.socket);
     Ok((Attachment::of(okno, connector, folder)?, Own { signer, kinds: kinds.beside(folder), smev, ftp }))
 }

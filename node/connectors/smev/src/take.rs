@@ -11,6 +11,7 @@ use crate::{
     soap,
     xml::{self, Wrong},
 };
+use okno_backoff::Backoff;
 use okno_client::{
     state::{Answer, Outcome},
     v1::{self, message_note::Said},
@@ -48,15 +49,15 @@ pub struct Came<'a, 'i> {
 
 /// Retries a step with backoff until it succeeds or `PATIENCE` elapses.
 pub async fn patiently<T, F: Future<Output = Result<T, Later>>>(step: impl Fn() -> F) -> Result<T, Later> {
-    let (until, mut pause) = (Instant::now() + PATIENCE, PAUSE_MIN);
+    let (until, mut backoff) = (Instant::now() + PATIENCE, Backoff::new(PAUSE_MIN, PAUSE_MAX));
     loop {
         match step().await {
             Err(why) if Instant::now() < until => {
+                let pause = backoff.next_delay();
                 if pause == PAUSE_MIN {
                     tracing::warn!(%why, "a message from SMEV waits");
                 }
                 sleep(pause).await;
-                pause = (pause * 2).min(PAUSE_MAX);
             }
             done => return done,
         }

@@ -10,6 +10,7 @@
 
 use futures::{StreamExt, stream};
 use okno_api::node_backend::NodeBackend;
+use okno_backoff::Backoff;
 use okno_cluster::api::Proposer;
 use okno_domain::{
     case, catalogue, directory,
@@ -90,7 +91,7 @@ async fn look_after(backend: &NodeBackend, chore: &Chore) {
     // The index of the `World` at which there was nothing to migrate.
     let mut idle_at = None;
     // The completion command of the last scan, the time of the next scan, and the current backoff.
-    let mut last: Option<(AnyCommand, Instant, Duration)> = None;
+    let mut last: Option<(AnyCommand, Instant, Backoff)> = None;
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
@@ -108,10 +109,10 @@ async fn look_after(backend: &NodeBackend, chore: &Chore) {
             (idle_at, last) = (Some(world.index), None);
             continue;
         };
-        let again = match &last {
+        let mut backoff = match &last {
             Some((before, at, _)) if *before == done && Instant::now() < *at => continue,
-            Some((before, _, again)) if *before == done => (*again * 2).min(AGAIN_MAX),
-            _ => AGAIN_MIN,
+            Some((before, _, backoff)) if *before == done => *backoff,
+            _ => Backoff::new(AGAIN_MIN, AGAIN_MAX),
         };
         match go_through(backend, chore).await {
             Ok(0) => {
@@ -125,7 +126,7 @@ async fn look_after(backend: &NodeBackend, chore: &Chore) {
                 tracing::error!(error, "cases cannot be read");
             }
         }
-        last = Some((done, Instant::now() + again, again));
+        last = Some((done, Instant::now() + backoff.next_delay(), backoff));
     }
 }
 

@@ -11,6 +11,7 @@ use okno_infra::{
     alarms::{Alarms, kinds::CONNECTOR_FAILS},
     metrics::Sample,
 };
+use okno_backoff::Backoff;
 use okno_settings::{Wrong, section};
 use parking_lot::Mutex;
 use std::{
@@ -123,17 +124,15 @@ impl Connectors {
 
 /// The exponential backoff between restarts of a connector.
 #[derive(Debug)]
-struct Pauses(Duration);
+struct Pauses(Backoff);
 
 impl Pauses {
     /// Returns the delay before restarting a process that ran for `ran`.
     fn next(&mut self, ran: Duration) -> Duration {
         if ran >= STEADY {
-            self.0 = PAUSE_MIN;
+            self.0.reset();
         }
-        let pause = self.0;
-        self.0 = (pause * 2).min(PAUSE_MAX);
-        pause
+        self.0.next_delay()
     }
 }
 
@@ -154,7 +153,7 @@ pub async fn keep(
             return;
         }
     };
-    let mut pauses = Pauses(PAUSE_MIN);
+    let mut pauses = Pauses(Backoff::new(PAUSE_MIN, PAUSE_MAX));
     while !stop.is_cancelled() {
         let began = Instant::now();
         connectors.note(&name, |shown| shown.starts += 1);
@@ -415,7 +414,7 @@ mod tests {
 
     #[test]
     fn pauses_double_up_to_a_minute_and_begin_anew_after_a_steady_run() {
-        let mut pauses = Pauses(PAUSE_MIN);
+        let mut pauses = Pauses(Backoff::new(PAUSE_MIN, PAUSE_MAX));
         let soon = Duration::from_millis(10);
         let seconds: Vec<u64> = (0..8).map(|_| pauses.next(soon).as_secs()).collect();
         assert_eq!(seconds, [1, 2, 4, 8, 16, 32, 60, 60]);

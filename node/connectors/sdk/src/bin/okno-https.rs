@@ -29,11 +29,11 @@ fn main() -> ExitCode {
 }
 
 fn start(arguments: &Arguments) -> Result<()> {
-    let settings::Settings { attachment, service } = settings::load(&arguments.config)?;
+    let (settings::Settings { attachment, service }, proxy) = settings::load_with_proxy(&arguments.config)?;
     program::look_over(&attachment.client.tls, arguments.check)?;
     if let Some((cert, key)) = service.own.clone() {
         program::look_over(&TlsFiles { ca: service.ca.clone(), cert, key }, arguments.check)?;
     }
     let software = concat!("okno-https ", env!("CARGO_PKG_VERSION"));
-    attachment.serve(software, HttpsConnector::new(service)?, arguments.check)
+    attachment.serve(software, HttpsConnector::with_proxy(service, proxy)?, arguments.check)
 }

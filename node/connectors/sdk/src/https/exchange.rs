@@ -8,26 +8,16 @@ use crate::message::Message;
 use anyhow::{Context as _, Result, anyhow};
 use bytes::Bytes;
 use http::{HeaderValue, Request, StatusCode, header};
-use http_body_util::{BodyExt, Full};
-use hyper::client::conn::http1;
-use hyper_util::rt::TokioIo;
+use http_body_util::Full;
+use okno_http::{Client, ConnectError, Options, Proxy};
 use okno_pki::{files, pair};
-use rustls::{ClientConfig, RootCertStore, sign::SingleCertAndKey};
-use rustls_pki_types::{CertificateDer, ServerName};
-use std::{path::Path, sync::Arc, time::Duration};
-use tokio::{
-    io::{AsyncRead, AsyncWrite},
-    net::TcpStream,
-    time::timeout,
-};
-use tokio_rustls::TlsConnector;
+use rustls::ClientConfig;
+use rustls_pki_types::CertificateDer;
+use std::{path::Path, time::Duration};
 
 /// Limit on the number of response headers. `HEAD_BYTES_MAX` limits their size.
 const HEADERS_MAX: usize = 64;
 const HEAD_BYTES_MAX: usize = 32 * 1024;
-/// The port of a URL without one.
-const PORT: u16 = 443;
-const PLAIN_PORT: u16 = 80;
 
 /// A response.
 #[derive(Debug, PartialEq, Eq)]
@@ -59,31 +49,44 @@ pub enum Fault {
     Request(String),
 }
 
-/// A connection, with TLS or without.
-trait Wire: AsyncRead + AsyncWrite + Unpin + Send {}
-
-impl<T: AsyncRead + AsyncWrite + Unpin + Send> Wire for T {}
+impl Fault {
+    fn of(error: okno_http::Error) -> Self {
+        match error {
+            okno_http::Error::Request(why) => Self::Request(why),
+            okno_http::Error::Connect(ConnectError::Timeout(limit)) => Self::ConnectTime(limit),
+            okno_http::Error::Connect(ConnectError::Tls(why)) => Self::Tls(why),
+            okno_http::Error::Connect(why) => Self::Connect(why.to_string()),
+            okno_http::Error::Timeout(limit) => Self::Time(limit),
+            okno_http::Error::Broken(why) => Self::Broken(why),
+            okno_http::Error::TooLarge(limit) => Self::TooLarge(limit),
+        }
+    }
+}
 
 /// An HTTP client for one service.
 pub struct Exchange {
     service: Service,
-    host: String,
-    port: u16,
-    name: ServerName<'static>,
-    /// `None` for an `http://` URL, which only the settings of an SMS gateway allow.
-    tls: Option<TlsConnector>,
+    client: Client,
 }
 
 impl Exchange {
     pub fn new(service: Service) -> Result<Self> {
-        let host = service.url.host().context("service.url has no host")?;
-        let host = host.trim_start_matches('[').trim_end_matches(']').to_owned();
-        let name =
-            ServerName::try_from(host.clone()).context("service.url: the host is no name or address")?;
+        Self::with_proxy(service, None)
+    }
+
+    /// Creates an exchange that connects through `proxy`, if there is one.
+    pub fn with_proxy(service: Service, proxy: Option<Proxy>) -> Result<Self> {
         let plain = service.url.scheme_str() == Some("http");
-        let port = service.url.port_u16().unwrap_or(if plain { PLAIN_PORT } else { PORT });
-        let tls = if plain { None } else { Some(TlsConnector::from(Arc::new(config(&service)?))) };
-        Ok(Self { service, host, port, name, tls })
+        let options = Options {
+            tls: if plain { None } else { Some(config(&service)?) },
+            proxy,
+            connect_timeout: service.connect,
+            headers_max: HEADERS_MAX,
+            head_bytes_max: HEAD_BYTES_MAX,
+            pool: None,
+        };
+        let client = Client::new(&service.url, options).map_err(|error| anyhow!("service.url: {error}"))?;
+        Ok(Self { service, client })
     }
 
     /// Sends the message and waits for the whole answer.
@@ -93,60 +96,15 @@ impl Exchange {
 
     /// Sends a request built by the caller for the message with this id, and waits for the whole response.
     pub async fn send(&self, request: Request<Full<Bytes>>, id: &str) -> Result<Answer, Fault> {
-        let connect = self.service.connect;
-        let stream = timeout(connect, self.connect()).await.map_err(|_| Fault::ConnectTime(connect))??;
-        let within = self.service.answer;
-        timeout(within, self.exchange(stream, request, id)).await.map_err(|_| Fault::Time(within))?
-    }
-
-    async fn connect(&self) -> Result<Box<dyn Wire>, Fault> {
-        let tcp = TcpStream::connect((self.host.as_str(), self.port)).await;
-        let tcp = tcp.map_err(|error| Fault::Connect(error.kind().to_string()))?;
-        tcp.set_nodelay(true).map_err(|error| Fault::Connect(error.kind().to_string()))?;
-        let Some(tls) = &self.tls else { return Ok(Box::new(tcp)) };
-        let stream = tls.connect(self.name.clone(), tcp).await;
-        Ok(Box::new(stream.map_err(|error| Fault::Tls(error.to_string()))?))
-    }
-
-    async fn exchange(
-        &self,
-        stream: Box<dyn Wire>,
-        request: Request<Full<Bytes>>,
-        id: &str,
-    ) -> Result<Answer, Fault> {
-        let broken = |error: hyper::Error| Fault::Broken(error.to_string());
-        let (mut sender, connection) = http1::Builder::new()
-            .max_headers(HEADERS_MAX)
-            .max_buf_size(HEAD_BYTES_MAX)
-            .handshake::<_, Full<Bytes>>(TokioIo::new(stream))
-            .await
-            .map_err(broken)?;
-        // Dropping this guard aborts the connection, whatever its state.
-        let _driven = Driven(tokio::spawn(connection).abort_handle());
-        let response = sender.send_request(request).await.map_err(broken)?;
-        let (head, body) = response.into_parts();
+        let response = self.client.send(request, self.service.answer).await;
+        let (head, body) = response.map_err(Fault::of)?.into_parts();
         let echoed = head.headers.get(IDEMPOTENCY_KEY);
         if echoed.is_some_and(|key| key.as_bytes() != id.as_bytes()) {
             return Err(Fault::OtherMessage);
         }
-        let body = self.whole(body).await?;
+        let body = body.collect(self.service.answer_bytes_max).await.map_err(Fault::of)?;
         let retry_after = retry_after(head.headers.get(header::RETRY_AFTER));
-        Ok(Answer { status: head.status, retry_after, body: body.into() })
-    }
-
-    /// Reads the whole body. Fails if it is too large or ends earlier than the headers declare.
-    async fn whole(&self, mut body: hyper::body::Incoming) -> Result<Vec<u8>, Fault> {
-        let most = self.service.answer_bytes_max;
-        let mut whole = Vec::new();
-        while let Some(frame) = body.frame().await {
-            let frame = frame.map_err(|error| Fault::Broken(error.to_string()))?;
-            let Ok(piece) = frame.into_data() else { continue };
-            if whole.len() + piece.len() > most {
-                return Err(Fault::TooLarge(most));
-            }
-            whole.extend_from_slice(&piece);
-        }
-        Ok(whole)
+        Ok(Answer { status: head.status, retry_after, body })
     }
 
     fn request(&self, message: &Message) -> Result<Request<Full<Bytes>>, Fault> {
@@ -184,32 +142,17 @@ fn encoded(text: &str) -> String {
 /// The header by which a service recognises a repeated message.
 pub const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
-/// A guard that aborts a task on drop.
-struct Driven(tokio::task::AbortHandle);
-
-impl Drop for Driven {
-    fn drop(&mut self) {
-        self.0.abort();
-    }
-}
-
 fn config(service: &Service) -> Result<ClientConfig> {
-    let mut roots = RootCertStore::empty();
-    for certificate in certificates(&service.ca)? {
-        roots.add(certificate).with_context(|| service.ca.display().to_string())?;
-    }
-    let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
-        .with_protocol_versions(&[&rustls::version::TLS13, &rustls::version::TLS12])?
-        .with_root_certificates(roots);
-    let mut config = match &service.own {
-        None => builder.with_no_client_auth(),
+    let authorities = certificates(&service.ca)?;
+    let identity = match &service.own {
+        None => None,
         Some((chain, key)) => {
             let own = files::key(&read(key)?).map_err(|error| anyhow!("{}: {error}", key.display()))?;
-            let own =
-                pair(certificates(chain)?, &own).map_err(|error| anyhow!("{}: {error}", chain.display()))?;
-            builder.with_client_cert_resolver(Arc::new(SingleCertAndKey::from(own)))
+            Some(pair(certificates(chain)?, &own).map_err(|error| anyhow!("{}: {error}", chain.display()))?)
         }
     };
+    let mut config =
+        okno_http::tls_config(authorities, identity).with_context(|| service.ca.display().to_string())?;
     config.alpn_protocols = vec![b"http/1.1".to_vec()];
     Ok(config)
 }

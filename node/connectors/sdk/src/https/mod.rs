@@ -18,6 +18,7 @@ use crate::message::{Handler, Message, Verdict, Work};
 use bytes::Bytes;
 use exchange::{Answer, Exchange};
 use http::StatusCode;
+pub use okno_http::Proxy;
 use settings::Service;
 use std::time::Duration;
 
@@ -32,7 +33,12 @@ pub struct HttpsConnector {
 impl HttpsConnector {
     /// Creates the connector. Fails if the certificates cannot be loaded.
     pub fn new(service: Service) -> anyhow::Result<Self> {
-        Ok(Self { exchange: Exchange::new(service)? })
+        Self::with_proxy(service, None)
+    }
+
+    /// Creates a connector that connects through `proxy`, if there is one.
+    pub fn with_proxy(service: Service, proxy: Option<Proxy>) -> anyhow::Result<Self> {
+        Ok(Self { exchange: Exchange::with_proxy(service, proxy)? })
     }
 }
 

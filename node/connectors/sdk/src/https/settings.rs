@@ -21,14 +21,17 @@
 //! answer_ms = 60000                       # from the request to the last byte of the answer
 //! answer_bytes_max = 65536
 //! content_type = "application/xml"
+//! # proxy = "http://proxy.example:3128"   # an outbound proxy that allows CONNECT
+//! # proxy_credentials_file = "proxy.secret"   # one line: user:password
 //! ```
 
 use crate::{
     message::BODY_BYTES_MAX,
     program::{Attachment, ConnectorV1, FILE_MAX, OknoV1, TIME_MAX_MS},
 };
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result, anyhow, bail};
 use http::Uri;
+use okno_http::Proxy;
 use serde::Deserialize;
 use std::{
     path::{Path, PathBuf},
@@ -59,6 +62,8 @@ struct ServiceV1 {
     answer_bytes_max: usize,
     #[serde(default = "content_type")]
     content_type: String,
+    proxy: Option<String>,
+    proxy_credentials_file: Option<PathBuf>,
 }
 
 const fn connect_ms() -> u64 {
@@ -98,12 +103,22 @@ pub struct Settings {
 }
 
 /// Reads and validates a settings file. Errors name the file and the key.
+///
+/// A file that sets a proxy is an error here, so that no caller bypasses the proxy by accident: use [`load_with_proxy`].
 pub fn load(path: &Path) -> Result<Settings> {
+    match load_with_proxy(path)? {
+        (settings, None) => Ok(settings),
+        (_, Some(_)) => bail!("{}: service.proxy: this program does not support a proxy", path.display()),
+    }
+}
+
+/// Reads and validates a file that may set `service.proxy`.
+pub fn load_with_proxy(path: &Path) -> Result<(Settings, Option<Proxy>)> {
     let text = okno_client::text::read_text(path, FILE_MAX).with_context(|| path.display().to_string())?;
     parse(&text, path.parent().unwrap_or(Path::new(""))).with_context(|| path.display().to_string())
 }
 
-fn parse(text: &str, folder: &Path) -> Result<Settings> {
+fn parse(text: &str, folder: &Path) -> Result<(Settings, Option<Proxy>)> {
     let FileV1 { okno, connector, service } = toml::from_str(text)?;
     let here = |path: PathBuf| if path.is_relative() { folder.join(path) } else { path };
     let url: Uri = service.url.parse().context("service.url")?;
@@ -123,7 +138,10 @@ fn parse(text: &str, folder: &Path) -> Result<Settings> {
         (None, None) => None,
         _ => bail!("service.cert and service.key stand together"),
     };
-    Ok(Settings {
+    let credentials = service.proxy_credentials_file.map(here);
+    let proxy = Proxy::from_settings(service.proxy.as_deref(), credentials.as_deref())
+        .map_err(|error| anyhow!("service.{error}"))?;
+    let settings = Settings {
         attachment: Attachment::of(okno, connector, folder)?,
         service: Service {
             url,
@@ -134,7 +152,8 @@ fn parse(text: &str, folder: &Path) -> Result<Settings> {
             answer_bytes_max: service.answer_bytes_max,
             content_type: service.content_type.parse().context("service.content_type")?,
         },
-    })
+    };
+    Ok((settings, proxy))
 }
 
 #[cfg(test)]
@@ -151,7 +170,7 @@ mod tests {
 
     #[test]
     fn the_documented_file_is_good_and_paths_are_relative_to_it() {
-        let settings = parse(&documented(), Path::new("/etc/okno")).expect("as documented");
+        let (settings, _) = parse(&documented(), Path::new("/etc/okno")).expect("as documented");
         assert_eq!((settings.attachment.channel.as_str(), settings.attachment.workers), ("egrn", 8));
         assert_eq!(settings.service.ca, Path::new("/etc/okno/egrn-ca.pem"));
         assert_eq!(settings.attachment.client.tls.ca, Path::new("/etc/okno/ca.pem"));
@@ -161,7 +180,7 @@ mod tests {
     #[test]
     fn the_packaged_example_is_good_and_the_manual_page_has_its_keys() {
         let example = include_str!("../../../../../ops/packaging/egrn.toml");
-        let settings = parse(example, Path::new("/etc/okno")).expect("good");
+        let (settings, _) = parse(example, Path::new("/etc/okno")).expect("good");
         assert_eq!(settings.attachment.client.tls.key, Path::new("/etc/okno/tls/egrn-1.key"));
         let page = include_str!("../../../../../ops/packaging/okno-https.1");
         let sections: toml::Table = example.parse().expect("TOML");
@@ -179,6 +198,8 @@ mod tests {
     fn what_is_wrong_is_named() {
         for (from, to, expected) in [
             ("https://egrn.example/request", "http://egrn.example/", "service.url"),
+            ("# proxy = \"http:", "proxy = \"socks5:", "service.proxy: expected"),
+            ("# proxy_credentials_file", "proxy_credentials_file", "service.proxy_credentials_file: needs"),
             ("workers = 8", "workers = 65", "connector.workers"),
             ("connect_ms = 5000", "connect_ms = 0", "service.connect_ms"),
             ("answer_bytes_max = 65536", "answer_bytes_max = 65537", "service.answer_bytes_max"),

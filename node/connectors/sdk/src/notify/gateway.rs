@@ -17,6 +17,7 @@ use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
 use http::{HeaderName, HeaderValue, Method, Request, Uri, header};
 use http_body_util::Full;
+use okno_http::Proxy;
 use serde::Deserialize;
 use serde_json::Value;
 use std::{
@@ -48,6 +49,8 @@ pub(super) struct GatewayV1 {
     rejected: Option<Vec<Sign>>,
     connect_ms: Option<u64>,
     answer_ms: Option<u64>,
+    proxy: Option<String>,
+    proxy_credentials_file: Option<PathBuf>,
 }
 
 /// A pattern for gateway responses; all given conditions must hold.
@@ -143,8 +146,11 @@ impl Gateway {
             answer_bytes_max: ANSWER_BYTES_MAX,
             content_type: HeaderValue::from_static(content_type),
         };
+        let credentials = file.proxy_credentials_file.map(|path| folder.join(path));
+        let proxy = Proxy::from_settings(file.proxy.as_deref(), credentials.as_deref())
+            .map_err(|error| anyhow!("gateway.{error}"))?;
         let gateway = Self {
-            exchange: Exchange::new(service).context("gateway")?,
+            exchange: Exchange::with_proxy(service, proxy).context("gateway")?,
             method,
             host: host.parse().context("gateway.url")?,
             target: if target.starts_with('/') { target.to_owned() } else { format!("/{target}") },

@@ -145,6 +145,21 @@ fn pairs(text: &str) -> Vec<(String, String)> {
 }
 
 #[tokio::test]
+async fn a_refusal_of_the_proxy_is_a_failure_and_the_gateway_gets_nothing() {
+    let (gateway, proxy) = (Gateway::start().await, Gateway::start().await);
+    proxy.answers(400, "");
+    let url = format!("'http://127.0.0.1:{}'", proxy.port);
+    let invalid = texter(&gateway, "/", &[("proxy", "'proxy'")]).err().expect("an invalid file");
+    assert!(invalid.contains("gateway.proxy: expected http://host:port"), "{invalid}");
+    let notifier = texter(&gateway, "/", &[("proxy", &url)]).expect("a good file");
+    let verdict = send(&notifier, "sms", "+79000000000", "a").await;
+    assert!(matches!(verdict, Verdict::Fail { .. }), "{verdict:?}");
+    let connect = proxy.asked().pop().expect("a request");
+    assert!(connect.head.starts_with(&format!("CONNECT 127.0.0.1:{} ", gateway.port)), "{connect:?}");
+    assert!(gateway.asked().is_empty());
+}
+
+#[tokio::test]
 async fn a_text_stays_one_value_in_json_in_a_form_and_in_an_address() {
     let gateway = Gateway::start().await;
     let text = NAME.replace('\r', "");

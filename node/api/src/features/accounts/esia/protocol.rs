@@ -8,7 +8,7 @@ use base64::{
     engine::general_purpose::{URL_SAFE, URL_SAFE_NO_PAD},
 };
 use http::{HeaderValue, Request, header};
-use okno_connectors::https::{exchange::Exchange, settings::Service};
+use okno_connectors::https::{Proxy, exchange::Exchange, settings::Service};
 use okno_signing::Signer;
 use serde::Deserialize;
 use uuid::Uuid;
@@ -152,6 +152,13 @@ pub fn certificates(settings: &EsiaSection) -> Result<Vec<Vec<u8>>, String> {
     Ok(all)
 }
 
+/// Returns the outbound proxy, if one is set. An error names the setting.
+pub fn proxy(settings: &EsiaSection) -> Result<Option<Proxy>, String> {
+    let url = Some(settings.proxy.as_str()).filter(|url| !url.is_empty());
+    let file = Some(settings.proxy_credentials_file.as_path()).filter(|file| !file.as_os_str().is_empty());
+    Proxy::from_settings(url, file).map_err(|error| format!("web.esia.{error}"))
+}
+
 fn exchange(settings: &EsiaSection, url: &str) -> Result<(Exchange, http::Uri), String> {
     let url: http::Uri = url.parse().map_err(|error| format!("web.esia.url: {error}"))?;
     let service = Service {
@@ -163,5 +170,8 @@ fn exchange(settings: &EsiaSection, url: &str) -> Result<(Exchange, http::Uri), 
         answer_bytes_max: ANSWER_BYTES_MAX,
         content_type: HeaderValue::from_static(FORM),
     };
-    Ok((Exchange::new(service).map_err(|error| format!("web.esia.ca: {error:#}"))?, url))
+    Ok((
+        Exchange::with_proxy(service, proxy(settings)?).map_err(|error| format!("web.esia.ca: {error:#}"))?,
+        url,
+    ))
 }

@@ -35,6 +35,10 @@ section! {
         issuer: String = "http://esia.gosuslugi.ru/".to_owned();
         /// The PEM file with the certificate authorities that are trusted for TLS connections to `url`.
         ca: PathBuf = PathBuf::from("/etc/ssl/certs/ca-certificates.crt");
+        /// An outbound proxy for the node's requests to `url`, as "http://host:port". It must allow CONNECT. Empty: no proxy.
+        proxy: String = String::new();
+        /// A file with one line `user:password` for the proxy. It is read at every sign-in. Empty: no credentials.
+        proxy_credentials_file: PathBuf = PathBuf::new();
         /// The time limit for connecting to ESIA and, separately, for its response.
         timeout: Duration = Duration::from_secs(4), between(Duration::from_millis(100), Duration::from_secs(30));
         /// Treat a sign-in through ESIA as including the second factor. If false, people who have or need a

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::{failure::Failure, node_backend::NodeBackend};
 use futures::{StreamExt, stream};
+use okno_backoff::Backoff;
 use okno_domain::entity::Kind;
 use okno_infra::alarms::kinds;
 use okno_storage::files::{FileError, Id};
@@ -39,7 +40,7 @@ struct Want {
     index: u64,
     since: Instant,
     due: Instant,
-    pause: Duration,
+    backoff: Backoff,
     /// True if the local replica is damaged and must be replaced.
     damaged: bool,
     lost: bool,
@@ -88,7 +89,8 @@ impl Lacking {
         if book.wanted.len() >= WANTED_MAX && !book.wanted.contains_key(&id) {
             return false;
         }
-        let new = Want { index, since: now, due: now, pause: PAUSE_MIN, damaged, lost };
+        let new =
+            Want { index, since: now, due: now, backoff: Backoff::new(PAUSE_MIN, PAUSE_MAX), damaged, lost };
         let want = book.wanted.entry(id).or_insert(new);
         want.damaged |= damaged;
         self.wake.notify_one();
@@ -240,8 +242,7 @@ async fn fetch_wanted(backend: &Arc<NodeBackend>) {
                 Err(why) => {
                     tracing::debug!(file = hex::encode(id), ?why, "a file was not fetched");
                     want.lost = matches!(why, Unfetched::Lost);
-                    want.due = Instant::now() + want.pause;
-                    want.pause = (want.pause * 2).min(PAUSE_MAX);
+                    want.due = Instant::now() + want.backoff.next_delay();
                 }
             }
         });
