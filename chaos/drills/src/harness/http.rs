@@ -1,35 +1,37 @@
-//! A minimal HTTP/1.1 client for a node's metrics and health port, and for the SMEV emulator.
+//! Plain HTTP requests to a node's metrics and health port, to an office server or to the emulator.
 
+use http::{Request, Response};
+use okno_http::{Client, Error};
 use std::net::SocketAddr;
 use std::time::Duration;
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::TcpStream;
 
-const ANSWERS_WITHIN: Duration = Duration::from_secs(5);
-/// The response size limit. Metrics take tens of KiB, and the emulator's request log a few MiB.
-const ANSWER_MAX: u64 = 64 << 20;
+const TIMEOUT: Duration = Duration::from_secs(5);
+/// Metrics take tens of KiB, and the emulator's record of received messages takes several MiB.
+const RESPONSE_BYTES_MAX: usize = 64 << 20;
 
-/// Sends a GET request and returns the response's headers and body.
-pub async fn get(address: SocketAddr, path: &str) -> std::io::Result<String> {
-    call(address, "GET", path, "").await
+/// Returns the body of the response to a GET, whatever its status is.
+pub async fn get(address: SocketAddr, path: &str) -> Result<String, Error> {
+    get_response(address, path).await.map(Response::into_body)
 }
 
-/// Sends a POST request and returns the response's headers and body.
-pub async fn post(address: SocketAddr, path: &str, body: &str) -> std::io::Result<String> {
-    call(address, "POST", path, body).await
+/// Returns the whole response to a GET.
+pub async fn get_response(address: SocketAddr, path: &str) -> Result<Response<String>, Error> {
+    send(address, Request::get(path), "", TIMEOUT).await
 }
 
-async fn call(address: SocketAddr, method: &str, path: &str, body: &str) -> std::io::Result<String> {
-    let call = async {
-        let mut stream = TcpStream::connect(address).await?;
-        let request = format!(
-            "{method} {path} HTTP/1.1\r\nhost: {address}\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}",
-            body.len()
-        );
-        stream.write_all(request.as_bytes()).await?;
-        let mut answer = Vec::new();
-        stream.take(ANSWER_MAX).read_to_end(&mut answer).await?;
-        Ok(String::from_utf8_lossy(&answer).into_owned())
-    };
-    tokio::time::timeout(ANSWERS_WITHIN, call).await?
+/// Returns the body of the response to a POST, whatever its status is.
+pub async fn post(address: SocketAddr, path: &str, body: &str) -> Result<String, Error> {
+    send(address, Request::post(path), body, TIMEOUT).await.map(Response::into_body)
+}
+
+/// Sends any request on a new connection.
+pub async fn send(
+    address: SocketAddr,
+    request: http::request::Builder,
+    body: &str,
+    timeout: Duration,
+) -> Result<Response<String>, Error> {
+    let request = request.body(body.to_owned().into()).map_err(|error| Error::Request(error.to_string()))?;
+    let response = Client::plain(address).fetch(request, timeout, RESPONSE_BYTES_MAX).await?;
+    Ok(response.map(|body| String::from_utf8_lossy(&body).into_owned()))
 }

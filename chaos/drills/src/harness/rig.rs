@@ -288,8 +288,7 @@ fn log(folder: &Path, program: &str) -> String {
         .into_owned()
 }
 
-fn json(answer: std::io::Result<String>) -> Value {
-    let answer = answer.expect("the emulator answers");
-    let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
-    serde_json::from_str(body).unwrap_or_else(|error| panic!("the emulator's answer is no JSON: {error}"))
+fn json(response: Result<String, okno_http::Error>) -> Value {
+    let body = response.expect("the emulator answers");
+    serde_json::from_str(&body).unwrap_or_else(|error| panic!("the emulator's answer is no JSON: {error}"))
 }

@@ -9,8 +9,7 @@ use okno_e2e::{
 };
 use std::{
     fs,
-    io::{Read, Write},
-    net::{SocketAddr, TcpStream},
+    net::SocketAddr,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -30,15 +29,10 @@ fn copy(from: &Path, to: &Path) {
 }
 
 /// Status code and body of a plain GET.
-fn get(address: SocketAddr, path: &str) -> (u16, String) {
-    let mut stream = TcpStream::connect(address).expect("the port of health is open");
-    stream.set_read_timeout(Some(PATIENCE)).expect("the node's HTTP port answers");
-    write!(stream, "GET {path} HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n")
-        .expect("the node's HTTP port answers");
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("the node's HTTP port answers");
-    let code = answer.split(' ').nth(1).and_then(|code| code.parse().ok()).expect("a status line");
-    (code, answer.split_once("\r\n\r\n").expect("a body").1.to_owned())
+async fn get(address: SocketAddr, path: &str) -> (u16, String) {
+    let response = okno_e2e::http::send(address, http::Request::get(path), "", PATIENCE).await;
+    let response = response.expect("the health port is open");
+    (response.status().as_u16(), response.into_body())
 }
 
 /// The files of the database whose names begin and end so.
@@ -79,8 +73,8 @@ async fn closed(cluster: &Cluster, node: u64, case: &str) -> proto::GetStatusRes
     assert!(!status.reason.is_empty() && !status.remedy.is_empty(), "{status:?}");
     assert_eq!(status.node_id, node);
     let health = cluster.entry(node).health;
-    assert_eq!(get(health, "/livez").0, 200, "a restart would mend nothing");
-    let (code, told) = get(health, "/readyz");
+    assert_eq!(get(health, "/livez").await.0, 200, "a restart would mend nothing");
+    let (code, told) = get(health, "/readyz").await;
     assert_eq!(code, 503);
     assert!(told.contains(&status.reason) && told.contains(&status.remedy), "{told}");
     let there = Desk::connect(

@@ -214,8 +214,8 @@ async fn systemd_hears_that_the_node_is_ready_and_nothing_when_raft_stands_still
     listener.forget();
     let fed = listener.hear("WATCHDOG=1", Duration::from_secs(6)).await;
     assert!(fed.is_none(), "a node whose raft thread stands still feeds the watchdog");
-    let live = http::get(cluster.entry(1).health, "/livez").await.expect("the network threads turn");
-    assert!(live.starts_with("HTTP/1.1 200"), "a stall of seconds is forgiven: {live}");
+    let live = http::get_response(cluster.entry(1).health, "/livez").await.expect("the network threads turn");
+    assert_eq!(live.status(), 200, "a stall of seconds is forgiven: {live:?}");
 
     // When the thread resumes, so do the watchdog pings.
     drop(held);

@@ -331,8 +331,9 @@ async fn who_was_away_while_taken_out_is_told_so() {
     let read = proto::ListServicesRequest { page_size: 1, ..Default::default() };
     let closed = cluster.desk_at(gone, "auditor", "revizor").client.call_with(read, options).await;
     assert_eq!(closed.expect_err("it serves nothing").reason(), "NODE_QUARANTINED");
-    let health = okno_e2e::http::get(cluster.entry(gone).health, "/readyz").await.expect("health stays open");
-    assert!(health.contains("503"), "{health}");
+    let health =
+        okno_e2e::http::get_response(cluster.entry(gone).health, "/readyz").await.expect("health stays open");
+    assert_eq!(health.status(), 503, "{health:?}");
     cluster.terminate(gone).await;
     cluster.start_node(gone);
     farewell(&mut cluster, gone).await;

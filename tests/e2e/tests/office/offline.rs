@@ -11,7 +11,6 @@ use okno_e2e::{
 };
 use proto::advance_case_request::Step;
 use std::time::{Duration, Instant};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 /// The document that is being added when the line breaks.
 const IN_DOUBT: &str = "договор";
@@ -58,15 +57,10 @@ async fn is_offered(desk: &Desk) -> bool {
     desk.call(request).await.unwrap().service.unwrap().active
 }
 
-/// Submits a recovery code on the locked server's page and returns the raw HTTP response.
-async fn type_code(machine: &Machine, code: &str) -> String {
-    let (mut stream, body) =
-        (tokio::net::TcpStream::connect(machine.web).await.unwrap(), format!("code={code}"));
-    let head = "POST /unlock HTTP/1.0\r\ncontent-type: application/x-www-form-urlencoded\r\ncontent-length";
-    stream.write_all(format!("{head}: {}\r\n\r\n{body}", body.len()).as_bytes()).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
-    answer
+/// Submits the form on the page of a locked office server.
+async fn type_code(machine: &Machine, code: &str) -> http::Response<String> {
+    let request = http::Request::post("/unlock").header("content-type", "application/x-www-form-urlencoded");
+    okno_e2e::http::send(machine.web, request, &format!("code={code}"), WITHIN).await.unwrap()
 }
 
 /// Extracts the fields of a case that a visitor's receipt and the legal deadlines depend on.
@@ -320,16 +314,17 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
     machine.kill();
     machine.run();
     machine.wait("locked").await;
-    let page = okno_e2e::http::get(machine.web, "/board").await.unwrap();
-    assert!(page.contains("refresh: 3") && page.contains("Офисный сервер заперт"), "{page}");
+    let page = okno_e2e::http::get_response(machine.web, "/board").await.unwrap();
+    assert!(page.headers()["refresh"].as_bytes().starts_with(b"3"), "{page:?}");
+    assert!(page.body().contains("Офисный сервер заперт"), "{page:?}");
     assert!(machine.unlock(&lost).await.unwrap_err().contains("was replaced"));
-    assert!(type_code(&machine, "AAAAA").await.contains("В коде опечатка"));
+    assert!(type_code(&machine, "AAAAA").await.body().contains("В коде опечатка"));
     let opened = type_code(&machine, &machine.recovery).await;
-    assert!(opened.contains("303 See Other"), "{opened}");
+    assert_eq!(opened.status(), 303, "{opened:?}");
     machine.wait("alone").await;
     eventually("the pages are back", WITHIN, async || {
-        match okno_e2e::http::get(machine.web, "/nodes").await {
-            Ok(page) if page.starts_with("HTTP/1.1 200") => Ok(()),
+        match okno_e2e::http::get_response(machine.web, "/nodes").await {
+            Ok(page) if page.status() == 200 => Ok(()),
             other => Err(format!("{other:?}")),
         }
     })

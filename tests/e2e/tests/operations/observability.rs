@@ -78,9 +78,8 @@ async fn a_node_shows_exactly_what_is_described() {
     let mut shown: BTreeSet<String> = BTreeSet::new();
     let mut wrong: BTreeSet<String> = BTreeSet::new();
     for node in cluster.ids() {
-        let answer = http::get(cluster.entry(node).health, "/metrics").await.expect("figures");
-        let (_, text) = answer.split_once("\r\n\r\n").expect("a body");
-        let found = Exposition::parse(text).unwrap_or_else(|error| panic!("node {node}: {error}"));
+        let text = http::get(cluster.entry(node).health, "/metrics").await.expect("figures");
+        let found = Exposition::parse(&text).unwrap_or_else(|error| panic!("node {node}: {error}"));
         for (name, family) in &found.families {
             let kind = match family.kind {
                 Kind::Counter => "counter",

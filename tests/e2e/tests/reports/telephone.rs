@@ -58,8 +58,7 @@ fn phone(
 /// slow.
 async fn ask(menu: SocketAddr, path: &str, form: &str) -> String {
     eventually("an answer of the menu", SOON, async || {
-        let answer = http::post(menu, path, form).await.map_err(|error| error.to_string())?;
-        let line = answer.split_once("\r\n\r\n").unwrap().1.to_owned();
+        let line = http::post(menu, path, form).await.map_err(|error| error.to_string())?;
         if line.starts_with("away|") { Err(line) } else { Ok(line) }
     })
     .await

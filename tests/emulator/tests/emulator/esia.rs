@@ -1,6 +1,7 @@
 //! Signing in at the emulator's ESIA.
 
 use crate::support::{State, with_engine};
+use axum::http::Request;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use okno_emulator::gost;
@@ -39,28 +40,30 @@ fn both_generations_sign_in_and_check_the_client() {
         for (current, page, token) in
             [(true, "/aas/oauth2/v2/ac", "/aas/oauth2/v3/te"), (false, "/aas/oauth2/ac", "/aas/oauth2/te")]
         {
-            let visit = |query: &str| state.http(&format!("GET {page}?{query}"), "", b"");
+            let visit = |query: &str| state.http(Request::get(format!("{page}?{query}")), b"").unwrap();
             let pick = |query: &str| -> BTreeMap<String, String> {
-                let head = visit(&format!("{query}&person=1000000002")).0;
-                let back = head.lines().find_map(|line| line.strip_prefix(&format!("location: {BACK}?")));
+                let response = visit(&format!("{query}&person=1000000002"));
+                let back = response.headers()["location"].to_str().unwrap().strip_prefix(&format!("{BACK}?"));
                 serde_urlencoded::from_str(back.unwrap()).unwrap()
             };
             let exchange = |code: &str| -> Value {
-                let kind = "content-type: application/x-www-form-urlencoded\r\n";
+                let request =
+                    Request::post(token).header("content-type", "application/x-www-form-urlencoded");
                 let body = signed(&state, current, code, BACK, 0);
-                serde_json::from_str(&state.http(&format!("POST {token}"), kind, body.as_bytes()).1).unwrap()
+                serde_json::from_str(state.http(request, body.as_bytes()).unwrap().body()).unwrap()
             };
             let person = |oid: u64, tokens: &Value| {
-                let bearer =
-                    format!("authorization: Bearer {}\r\n", tokens["access_token"].as_str().unwrap());
-                state.http(&format!("GET /rs/prns/{oid}"), &bearer, b"")
+                let bearer = format!("Bearer {}", tokens["access_token"].as_str().unwrap());
+                state
+                    .http(Request::get(format!("/rs/prns/{oid}")).header("authorization", bearer), b"")
+                    .unwrap()
             };
             let good = signed(&state, current, "", BACK, 0);
-            assert!(visit(&good).1.contains("Пробный Борис"));
+            assert!(visit(&good).body().contains("Пробный Борис"));
             assert_eq!(pick(&good.replace("snils", "email"))["error"], "invalid_client");
             assert_eq!(pick(&signed(&state, !current, "", BACK, 0))["error"], "invalid_client");
             assert_eq!(pick(&signed(&state, current, "", BACK, 3600))["error"], "invalid_request");
-            assert!(visit(&signed(&state, current, "", "http://other.invalid/", 0)).0.contains(" 400 "));
+            assert_eq!(visit(&signed(&state, current, "", "http://other.invalid/", 0)).status(), 400);
             let code = pick(&good)["code"].clone();
             let tokens = exchange(&code);
             assert_eq!(exchange(&code)["error"], "invalid_grant");
@@ -71,12 +74,12 @@ fn both_generations_sign_in_and_check_the_client() {
                     .certificate
                     .signed(jwt.as_bytes(), &URL_SAFE_NO_PAD.decode(signature).unwrap())
             );
-            let data = person(1_000_000_002, &tokens).1;
+            let data = person(1_000_000_002, &tokens).into_body();
             assert!(data.contains("000-000-002 02") && !data.contains("Борис"), "{data}");
-            assert!(person(1_000_000_001, &tokens).0.contains(" 403 "));
+            assert_eq!(person(1_000_000_001, &tokens).status(), 403);
             for lie in ["wrong-signature", "foreign-key", "alg-none", "expired"] {
                 state.order(json!({"do": "esia-lie", "lie": lie}));
-                assert!(person(1_000_000_002, &exchange(&pick(&good)["code"])).0.contains(" 401 "), "{lie}");
+                assert_eq!(person(1_000_000_002, &exchange(&pick(&good)["code"])).status(), 401, "{lie}");
             }
         }
     });

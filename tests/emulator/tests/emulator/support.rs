@@ -1,13 +1,14 @@
 //! A running emulator, and a caller that signs.
 
+use axum::http::{Request, Response, request};
 use okno_emulator::gost::{self, Key};
 use okno_emulator::server::{Bound, Options};
 use okno_emulator::smev::message::new_id;
 use okno_emulator::smev::{Reply, Version, mtom};
 use okno_emulator::{dsig, xml};
 use serde_json::Value;
-use std::io::{Read, Write};
-use std::net::{SocketAddr, TcpStream};
+use std::io::Write;
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -62,7 +63,7 @@ pub struct State {
     pub ftp: SocketAddr,
     /// The key that signs calls.
     pub key: Key,
-    _runtime: tokio::runtime::Runtime,
+    runtime: tokio::runtime::Runtime,
 }
 
 impl State {
@@ -79,34 +80,31 @@ impl State {
         let bound = runtime.block_on(Bound::new(&options)).unwrap();
         let (http, ftp, key) = (bound.http, bound.ftp, Key::read(folder.path(), "system").unwrap());
         runtime.spawn(bound.serve());
-        Self { folder, http, ftp, key, _runtime: runtime }
+        Self { folder, http, ftp, key, runtime }
     }
 
     pub fn key(&self, name: &str) -> Key {
         Key::read(self.folder.path(), name).unwrap()
     }
 
-    /// Sends an HTTP request and returns the response's head and body; both are empty if the connection
-    /// broke.
-    pub fn http(&self, line: &str, headers: &str, body: &[u8]) -> (String, String) {
-        let mut stream = TcpStream::connect(self.http).unwrap();
-        let head = format!(
-            "{line} HTTP/1.1\r\nhost: a\r\nconnection: close\r\n{headers}content-length: {}\r\n\r\n",
-            body.len()
-        );
-        stream.write_all(&[head.as_bytes(), body].concat()).unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        let whole = answer.split_once("\r\n\r\n").filter(|(head, _)| head.contains("content-length"));
-        whole.map(|(head, body)| (head.into(), body.into())).unwrap_or_default()
+    /// Returns `None` if the connection broke.
+    pub fn http(&self, request: request::Builder, body: &[u8]) -> Option<Response<String>> {
+        let (client, request) =
+            (okno_http::Client::plain(self.http), request.body(body.to_vec().into()).unwrap());
+        let response =
+            self.runtime.block_on(client.fetch(request, std::time::Duration::from_secs(120), usize::MAX));
+        Some(response.ok()?.map(|body| String::from_utf8(body.into()).unwrap()))
     }
 
     pub fn order(&self, order: Value) -> Value {
-        serde_json::from_str(&self.http("POST /control", "", order.to_string().as_bytes()).1).unwrap()
+        serde_json::from_str(
+            self.http(Request::post("/control"), order.to_string().as_bytes()).unwrap().body(),
+        )
+        .unwrap()
     }
 
     pub fn shown(&self, path: &str) -> Value {
-        serde_json::from_str(&self.http(&format!("GET /control{path}"), "", b"").1).unwrap()
+        serde_json::from_str(self.http(Request::get(format!("/control{path}")), b"").unwrap().body()).unwrap()
     }
 
     /// Builds an envelope in which the signed `element` contains `inner` and is followed by `beside`.
@@ -125,8 +123,8 @@ impl State {
     pub fn post(&self, operation: &str, envelope: &str, file: Option<&[u8]>) -> String {
         let (kind, body) =
             file.map_or(("text/xml".into(), envelope.into()), |file| mtom::join(envelope, "file", file));
-        let headers = format!("soapaction: \"urn:{operation}\"\r\ncontent-type: {kind}\r\n");
-        self.http("POST /smev/v1.3/ws", &headers, &body).1
+        let request = Request::post("/smev/v1.3/ws").header("soapaction", format!("\"urn:{operation}\""));
+        self.http(request.header("content-type", kind), &body).map(Response::into_body).unwrap_or_default()
     }
 
     pub fn request(&self, id: &str, content: &str, headers: &str, beside: &str) -> String {

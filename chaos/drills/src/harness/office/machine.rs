@@ -323,8 +323,7 @@ impl Machine {
     // ---- Status ----
 
     async fn get(&self, path: &str) -> Result<String, String> {
-        let answer = http::get(self.ops, path).await.map_err(|error| error.to_string())?;
-        answer.split_once("\r\n\r\n").map(|(_, body)| body.to_owned()).ok_or_else(|| "no answer".to_owned())
+        http::get(self.ops, path).await.map_err(|error| error.to_string())
     }
 
     pub async fn status(&self) -> Result<Status, String> {

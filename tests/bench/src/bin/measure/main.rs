@@ -292,15 +292,7 @@ fn resident_kib(pid: u32) -> u64 {
 
 /// Returns the node's own metrics about resident actors, for comparison with the measured memory.
 async fn resident_actors(cluster: &Cluster, node: u64) -> Vec<String> {
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    let mut stream =
-        tokio::net::TcpStream::connect(cluster.entry(node).health).await.expect("the metrics port");
-    stream
-        .write_all(b"GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n")
-        .await
-        .expect("a request is sent");
-    let mut text = String::new();
-    stream.read_to_string(&mut text).await.expect("an answer is read");
+    let text = okno_e2e::http::get(cluster.entry(node).health, "/metrics").await.expect("the metrics port");
     text.lines()
         .filter(|line| !line.starts_with('#') && line.contains("resident"))
         .map(str::to_owned)

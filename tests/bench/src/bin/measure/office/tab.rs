@@ -12,13 +12,12 @@ use std::{
     rc::Rc,
     time::{Duration, Instant},
 };
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::TcpStream,
-};
+use tokio::net::TcpStream;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
 const REDIRECTIONS_MAX: usize = 5;
+/// A slow page is measured, so this limit only ends a run that hangs.
+const PAGE_TIMEOUT: Duration = Duration::from_secs(600);
 
 #[derive(Debug, Clone)]
 pub struct Tab {
@@ -47,23 +46,20 @@ impl Tab {
         }
     }
 
-    /// Sends a request and returns the redirect target, if any, and the body. It uses HTTP/1.0 to avoid
-    /// chunked responses.
+    /// Returns the target of a redirection, if there is one, and the body.
     async fn ask(&self, method: &str, path: &str, body: &str) -> (Option<String>, String) {
-        let Self { host, cookies, .. } = self;
-        let request = format!(
-            "{method} {path} HTTP/1.0\r\nhost: {host}\r\norigin: http://{host}\r\ncookie: {cookies}\r\n\
-             content-type: application/x-www-form-urlencoded\r\ncontent-length: {}\r\n\r\n{body}",
-            body.len()
-        );
-        let (mut stream, mut answer) =
-            (TcpStream::connect(self.address).await.expect("pages"), String::new());
-        stream.write_all(request.as_bytes()).await.expect("a request is sent");
-        stream.read_to_string(&mut answer).await.expect("an answer is read");
-        let (head, page) = answer.split_once("\r\n\r\n").expect("an answer has a head");
-        let good = head.split(' ').nth(1).is_some_and(|status| status.starts_with(['2', '3']));
-        assert!(good, "{method} {path} {body}: {head}\n{page}");
-        (head.lines().find_map(|line| line.strip_prefix("location: ")).map(str::to_owned), page.to_owned())
+        let request = http::Request::builder()
+            .method(method)
+            .uri(path)
+            .header("host", &self.host)
+            .header("origin", format!("http://{}", self.host))
+            .header("cookie", &self.cookies)
+            .header("content-type", "application/x-www-form-urlencoded");
+        let response = okno_e2e::http::send(self.address, request, body, PAGE_TIMEOUT).await.expect("pages");
+        let status = response.status();
+        assert!(status.is_success() || status.is_redirection(), "{method} {path} {body}: {response:?}");
+        let location = response.headers().get("location");
+        (location.map(|next| String::from_utf8_lossy(next.as_bytes()).into_owned()), response.into_body())
     }
 
     async fn follow(&mut self, method: &str, path: &str, body: &str) {
