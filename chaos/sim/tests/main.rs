@@ -1,0 +1,4 @@
+//! Integration tests of `okno-sim`. They form one binary, because each binary is linked separately.
+
+mod clients;
+mod simulator;

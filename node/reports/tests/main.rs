@@ -1,0 +1,4 @@
+//! Integration tests of `okno-reports`. They form one binary, because each binary is linked separately.
+
+mod reports;
+mod signs;
