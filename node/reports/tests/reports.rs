@@ -6,8 +6,6 @@
     reason = "helpers of tests: a panic is the failure of the test that calls them"
 )]
 
-mod signs;
-
 use jiff::civil::{Date, date};
 use okno_domain::{
     case::{self, DueDates, Life, Mark, Opened, Opening, Outcome, Stamp, State, Step, StepRecord, Stepped},

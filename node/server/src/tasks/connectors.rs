@@ -7,11 +7,11 @@
 //! - A connector that keeps failing is restarted once a minute and does not affect the others. Its sixth
 //!   consecutive failure raises the alarm `CONNECTOR_FAILS`, which clears after it has run for a minute.
 
+use okno_backoff::Backoff;
 use okno_infra::{
     alarms::{Alarms, kinds::CONNECTOR_FAILS},
     metrics::Sample,
 };
-use okno_backoff::Backoff;
 use okno_settings::{Wrong, section};
 use parking_lot::Mutex;
 use std::{

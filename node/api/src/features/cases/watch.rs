@@ -217,7 +217,7 @@ impl Watch {
         self.send(self.after, WireChange::Progress(v1::WatchProgress { applied_index: self.after })).await
     }
 
-    async fn send(&mut self, through: u64, change: Told) -> Result<(), Option<Failure>> {
+    async fn send(&mut self, through: u64, change: WireChange) -> Result<(), Option<Failure>> {
         let response = v1::WatchCasesResponse {
             resume_token: self.backend.tokens.resume(through),
             served_by: self.backend.node_id,
