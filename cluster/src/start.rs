@@ -17,12 +17,12 @@ use crate::{
     settings::ClusterSettings,
     shell::{
         apply_thread::{ApplyThread, digest_thread},
-        copies::Copies,
         digests::digests,
         fatal::{EXIT_PANIC, Fatal},
         hub::{Hub, HubParts},
         raft_log,
         raft_thread::{Hands, RaftThread},
+        snapshots::Copies,
         system, watchdog,
     },
     status::NodePhase,

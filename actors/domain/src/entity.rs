@@ -16,7 +16,7 @@ use crate::{
     directory::Directory,
     level,
     message::Message,
-    outpost::{Footing, Retelling, Told},
+    office_sync::{Footing, Retelling, Told},
     refusal::{MESSAGE_UNEXPECTED, refuse},
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -242,7 +242,7 @@ pub trait Entity: Clone + fmt::Debug + PartialEq + std::marker::Send + 'static {
     fn footing(&self, _command: Option<&Self::Command>) -> Footing {
         Footing::default()
     }
-    /// Replays an action that an office performed on this entity while offline ([`crate::outpost`]).
+    /// Replays an action that an office performed on this entity while offline ([`crate::office_sync`]).
     /// `context` has the action's original time, origin and request id, but the current catalogue and
     /// directory. A refusal becomes a task that retains the journal entry.
     fn retell(&self, _told: &Told<'_>, _context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {

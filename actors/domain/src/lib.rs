@@ -34,14 +34,14 @@ pub mod guide;
 pub mod ids;
 pub mod kinds;
 pub mod level;
-pub mod mark;
 pub mod message;
+pub mod mutants;
 pub mod notice;
 pub mod number;
-pub mod outpost;
+pub mod office_sync;
 pub mod people;
-pub mod planted;
 pub mod queue;
+pub mod rating;
 pub mod refusal;
 pub mod register;
 #[macro_use]

@@ -8,7 +8,7 @@ use crate::{
     exchange::{ChannelAnswer, ChannelRequest, Letter},
     level,
     number::CaseNumber,
-    outpost,
+    office_sync,
     queue::TicketRef,
     transfer,
 };
@@ -77,9 +77,9 @@ pub enum Message {
     TransferReport(Box<transfer::Report>),
     /// Office sync state → case, queue, draft or account: an action that the office performed on it offline.
     /// It is passed to `Entity::retell` instead of `receive`. Answered by [`Message::Retold`].
-    Told(Arc<outpost::Entry>),
+    Told(Arc<office_sync::Entry>),
     /// Confirms that an offline action was replayed. It includes the conflict if a person has to review it.
-    Retold(Option<Arc<outpost::Finding>>),
+    Retold(Option<Arc<office_sync::Finding>>),
     /// Office sync state → queue: the office server takes over the hall (`true`) or returns it (`false`).
     /// Answered by [`Message::AloneNoted`].
     Alone(bool),

@@ -7,9 +7,9 @@
 //! `fields` maps an applicant to form fields, and `found` builds the keys for searching by name.
 
 mod fields;
-mod found;
+mod search;
 
-pub use found::{NameKey, TypedName};
+pub use search::{NameKey, TypedName};
 
 use crate::{catalogue::ReceiverKind, rows::ApplicantKey, since::Since};
 use jiff::civil::Date;

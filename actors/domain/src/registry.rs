@@ -1,8 +1,9 @@
 //! The registry of entity kinds. Each kind is declared in one line, from which the supporting code is
 //! generated.
 //!
-//! The line `4 "directory" directory::Directory;` gives the kind's stable number, its name in entity keys,
-//! and its type. Keys and durable records contain the number, so it must never be reused. The macro generates
+//! The line `4 "directory" Directory = directory::Directory;` gives the kind's stable number, its name in
+//! entity keys, its variant and its type. Keys and durable records contain the number, so it must never be
+//! reused. The macro generates
 //! [`Kind`], the unions [`AnyCommand`], [`AnyReply`] and [`AnyEvent`], the conversions in [`Registered`], and
 //! [`with_kind!`](crate::with_kind), which calls generic code for a `Kind` known only at run time.
 
@@ -23,7 +24,7 @@ pub trait Registered: Entity {
 }
 
 macro_rules! registry {
-    ($d:tt $($number:literal $name:literal $module:ident::$Kind:ident;)+) => {
+    ($d:tt $($number:literal $name:literal $Kind:ident = $module:ident::$Type:ident;)+) => {
         /// An entity kind. It is encoded as its stable number.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
         #[serde(into = "u8", try_from = "u8")]
@@ -65,7 +66,7 @@ macro_rules! registry {
         /// A command for any entity kind, as passed from the network to the entity.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
         pub enum AnyCommand {
-            $($Kind(<crate::$module::$Kind as Entity>::Command),)+
+            $($Kind(<crate::$module::$Type as Entity>::Command),)+
         }
 
         impl AnyCommand {
@@ -85,14 +86,14 @@ macro_rules! registry {
 
             /// Returns the specifications of all commands of all kinds.
             pub fn rows() -> impl Iterator<Item = &'static Row> {
-                [$(<<crate::$module::$Kind as Entity>::Command>::ROWS,)+].into_iter().flatten()
+                [$(<<crate::$module::$Type as Entity>::Command>::ROWS,)+].into_iter().flatten()
             }
         }
 
         /// A reply from any entity kind.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
         pub enum AnyReply {
-            $($Kind(<crate::$module::$Kind as Entity>::Reply),)+
+            $($Kind(<crate::$module::$Type as Entity>::Reply),)+
         }
 
         impl AnyReply {
@@ -106,7 +107,7 @@ macro_rules! registry {
         /// An event of any entity kind, as seen by readers of the journal.
         #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
         pub enum AnyEvent {
-            $($Kind(<crate::$module::$Kind as Entity>::Event),)+
+            $($Kind(<crate::$module::$Type as Entity>::Event),)+
         }
 
         impl AnyEvent {
@@ -118,7 +119,7 @@ macro_rules! registry {
         }
 
         $(
-            impl Registered for crate::$module::$Kind {
+            impl Registered for crate::$module::$Type {
                 fn command_into(command: Self::Command) -> AnyCommand {
                     AnyCommand::$Kind(command)
                 }
@@ -160,7 +161,7 @@ macro_rules! registry {
                 match $d kind {
                     $(
                         $crate::registry::Kind::$Kind => {
-                            type $d Entity = $crate::$module::$Kind;
+                            type $d Entity = $crate::$module::$Type;
                             $d body
                         }
                     )+
@@ -171,25 +172,25 @@ macro_rules! registry {
 }
 
 registry! { $
-    1 "case" case::Case;
-    2 "queue" queue::Queue;
-    3 "catalogue" catalogue::Catalogue;
-    4 "directory" directory::Directory;
-    5 "channel" channel::Channel;
-    6 "account" account::Account;
-    7 "draft" draft::Draft;
-    8 "file" file::File;
-    9 "form" form::Form;
-    10 "transfer" transfer::Transfer;
-    11 "register" register::Register;
-    12 "complaint" complaint::Complaint;
-    13 "guide" guide::Guide;
-    14 "entry" entry::Entry;
-    16 "feed" feed::Feed;
-    18 "mark" mark::Mark;
-    20 "reporting" reporting::Reporting;
-    21 "signatory" signatory::Signatory;
-    22 "outpost" outpost::Outpost;
+    1 "case" Case = case::Case;
+    2 "queue" Queue = queue::Queue;
+    3 "catalogue" Catalogue = catalogue::Catalogue;
+    4 "directory" Directory = directory::Directory;
+    5 "channel" Channel = channel::Channel;
+    6 "account" Account = account::Account;
+    7 "draft" Draft = draft::Draft;
+    8 "file" File = file::File;
+    9 "form" Form = form::Form;
+    10 "transfer" Transfer = transfer::Transfer;
+    11 "register" Register = register::Register;
+    12 "complaint" Complaint = complaint::Complaint;
+    13 "guide" Guide = guide::Guide;
+    14 "entry" Entry = entry::Entry;
+    16 "feed" Feed = feed::Feed;
+    18 "mark" Mark = rating::Mark;
+    20 "reporting" Reporting = reporting::Reporting;
+    21 "signatory" Signatory = signatory::Signatory;
+    22 "outpost" Outpost = office_sync::Outpost;
 }
 
 impl From<Kind> for u8 {

@@ -4,17 +4,17 @@
 //! Latin «C» looks like a Russian one. Text that is already valid is left unchanged.
 //!
 //! The submodules handle catalogue and directory codes (`code`), telephone numbers and e-mail addresses
-//! (`contact`), dates (`date`) and identity documents (`paper`).
+//! (`contact`), dates (`date`) and identity documents (`identity`).
 
 mod code;
 mod contact;
 mod date;
-mod paper;
+mod identity;
 
 pub use code::{code, meant, nearest, with_known};
 pub use contact::{EXTENSION, email, phone};
 pub use date::date;
-pub use paper::{applicant_number, applicant_numbers, series};
+pub use identity::{applicant_number, applicant_numbers, series};
 
 /// Returns true for invisible characters: joiners, byte order marks, direction marks and soft hyphens.
 const fn is_invisible(letter: char) -> bool {

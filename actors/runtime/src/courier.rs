@@ -20,7 +20,7 @@ use crate::{
 use okno_storage::{
     commit::{CommitId, EntityKey, Message, MessageKey},
     error::StorageError,
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
     state::StateReader,
 };
 use std::{
@@ -425,7 +425,7 @@ impl Courier {
             pair.moved = false;
             self.in_flight.insert(message.key.clone());
             fx.push(Effect::Deliver(message.clone()));
-            if planted::is(Mutant::DeliverTwice) {
+            if mutants::is(Mutant::DeliverTwice) {
                 fx.push(Effect::Deliver(message.clone()));
             }
         }

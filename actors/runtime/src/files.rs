@@ -10,7 +10,7 @@ use okno_domain::{
 use okno_storage::{
     commit::EntityKey,
     error::StorageError,
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
 };
 
 const PAGE: usize = 1_024;
@@ -29,7 +29,7 @@ pub enum Standing {
 /// count.
 pub fn is_placed(voters: &[u64], holders: &[u64]) -> bool {
     let holding = voters.iter().filter(|voter| holders.contains(voter)).count();
-    holding > voters.len() / 2 || (holding > 0 && planted::is(Mutant::CommitBeforeQuorum))
+    holding > voters.len() / 2 || (holding > 0 && mutants::is(Mutant::CommitBeforeQuorum))
 }
 
 /// Returns true if a local replica may be deleted. `standing` must have been read after a ReadIndex.

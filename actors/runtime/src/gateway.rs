@@ -6,9 +6,9 @@
 //! number increases, and a later "not applied" is reported as unknown (rule "three honest outcomes").
 
 use crate::{
+    attempts::{self, Course, Step, Way, WireIn},
     call::{self, Answer, Call, CallResult, Cause, SystemCall, SystemResult},
     codec,
-    course::{self, Course, Step, Way, WireIn},
     shell::{Clock, Inboxes},
     sys,
     work::{SystemWork, Work, entity_ref},
@@ -104,14 +104,14 @@ impl Gateway {
             Err(refusal) => return self.count(CallResult::Refused(*refusal)),
         };
         let answer = self.run(&work, attempt, deadline, &trace).await;
-        self.count(course::result(kind, answer))
+        self.count(attempts::result(kind, answer))
     }
 
     /// Executes a system operation, with the routing and retries of [`Gateway::call`].
     pub async fn system(&self, call: SystemCall) -> SystemResult {
         let entity = sys::key_of(&call.op);
         let origin = Origin { principal: call.principal, workstation: call.workstation };
-        let request = match course::request(&origin, call.request_id, call.hash) {
+        let request = match attempts::request(&origin, call.request_id, call.hash) {
             Ok(request) => request,
             Err(refusal) => return SystemResult::Refused(*refusal),
         };
@@ -124,7 +124,7 @@ impl Gateway {
             expires_ms,
         }));
         match self.run(&work, call.attempt.max(1), call.deadline, &call.trace).await {
-            Answer::Done { reply: Some(record), index } => match course::refusal_in(&record) {
+            Answer::Done { reply: Some(record), index } => match attempts::refusal_in(&record) {
                 None => SystemResult::Done { index },
                 Some(Ok(refusal)) => SystemResult::Refused(refusal),
                 Some(Err(reason)) => SystemResult::Unknown { reason },
@@ -166,7 +166,7 @@ impl Gateway {
         let origin = Origin { principal: call.principal, workstation: call.workstation };
         let expires_ms = self.0.clock.at_ms(call.deadline);
         let named = (call.request_id, call.hash);
-        let work = course::call_work(origin, named, &call.target, call.command, expires_ms)?;
+        let work = attempts::call_work(origin, named, &call.target, call.command, expires_ms)?;
         if !call.trace.is_empty() {
             tracing::debug!(entity = %work.entity(), request = %call.request_id, trace = call.trace, "call");
         }
@@ -181,7 +181,7 @@ impl Gateway {
             if Instant::now() >= deadline {
                 return course.expired();
             }
-            let answer = match course::way(inner.proposer.role().role, || inner.proposer.is_open()) {
+            let answer = match attempts::way(inner.proposer.role().role, || inner.proposer.is_open()) {
                 Ok(Way::Here) => self.local(work, course.attempt, deadline).await,
                 Ok(Way::Leader(leader)) => {
                     self.forward(leader, work, (course.attempt, trace), deadline).await
@@ -229,7 +229,7 @@ impl Gateway {
     ) -> Answer {
         let left = deadline.saturating_duration_since(Instant::now());
         let left_ms = u64::try_from(left.as_millis()).unwrap_or(u64::MAX);
-        let mut payload = match course::encode(work, self.0.reader.level(), attempt, left_ms) {
+        let mut payload = match attempts::encode(work, self.0.reader.level(), attempt, left_ms) {
             Ok(payload) => payload,
             Err(answer) => return answer,
         };
@@ -243,14 +243,14 @@ impl Gateway {
             // same request id.
             () = self.another_leads(to) => Err(ForwardError::Unknown),
         };
-        course::forwarded(answer)
+        attempts::forwarded(answer)
     }
 
     /// Waits until a node other than `former` is known to lead.
     async fn another_leads(&self, former: NodeId) {
         let mut roles = self.0.proposer.roles();
         loop {
-            if course::another_leads(roles.borrow_and_update().role, former) {
+            if attempts::another_leads(roles.borrow_and_update().role, former) {
                 return;
             }
             if roles.changed().await.is_err() {

@@ -10,13 +10,13 @@
 //!   and panics.
 //! - `courier`, `timers`: the cores of message delivery and of the timer scanner. `depth`: limits on message
 //!   backlogs.
-//! - `intake`: admission control. `end`: fatal errors.
+//! - `intake`: admission control. `fatal`: fatal errors.
 //! - `world`: the applied catalogue and directory.
 //! - `attendance`: workstation presence. `channels`: delivery leases and attached connectors.
 //! - `office`: an office server's replica, journal and link, and the cluster's side of that link.
 //! - `shell`: actix actors and tasks around the cores; the only module that imports actix.
-//! - `gateway`: the entry point for calls. `course`: its pure retry logic.
-//! - `query`: reads. `accounts`, `books`, `places` and `behind`: list queries. `entries`: who changed a
+//! - `gateway`: the entry point for calls. `attempts`: its pure retry logic.
+//! - `query`: reads. `accounts`, `registers`, `cursors` and `outdated`: list queries. `entries`: who changed a
 //!   directory entry.
 //! - `runtime`: assembles all of the above.
 //!
@@ -28,27 +28,27 @@
 )]
 
 pub mod accounts;
+pub mod attempts;
 pub mod attendance;
-mod behind;
-pub mod books;
 pub mod call;
 pub mod cell;
 pub mod channels;
 pub mod codec;
 pub mod courier;
-pub mod course;
+mod cursors;
 pub mod depth;
-pub mod end;
 pub mod entries;
+pub mod fatal;
 mod feeds;
 pub mod files;
 pub mod gateway;
 pub mod intake;
 pub mod load;
-mod marks;
 pub mod office;
-mod places;
+mod outdated;
 pub mod query;
+mod ratings;
+pub mod registers;
 pub mod runtime;
 mod settings;
 pub mod shard;
@@ -60,7 +60,7 @@ pub mod work;
 pub mod world;
 
 pub use call::{Answer, Call, CallResult, Cause, REASONS, SystemCall, SystemResult};
-pub use end::End;
+pub use fatal::End;
 pub use gateway::{Forwarder, Gateway};
 pub use query::{
     CaseFilter, CasePage, Change, Changes, EntityInfo, HistoryEntry, ListCursor, Query, Read, Snapshot,

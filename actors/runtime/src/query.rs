@@ -4,8 +4,8 @@
 
 use crate::{
     codec::{self, What},
+    cursors::is_personal,
     load::{LoadedState, load_share, load_state, unreadable},
-    places::is_personal,
     sys::{OwnEvent, POWER_ENTITY, PowerNote, QUARANTINE_ENTITY, QUARANTINES_MAX, SysEvent, WITH_EVENTS},
     work::{entity_key, entity_ref},
     world::{World, Worlds},

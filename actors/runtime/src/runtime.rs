@@ -6,11 +6,11 @@ use crate::{
     cell::{CellEnv, CommitCounter, Generation},
     channels::{
         Keeper,
-        keeper::{Forwards, KeeperParts},
+        tracker::{Forwards, KeeperParts},
     },
     courier::{self, CourierFigures},
     depth::Depths,
-    end::End,
+    fatal::End,
     gateway::{Forwarder, Gateway, GatewayFigures},
     load::{CellFactory, StorageCells},
     query::Query,

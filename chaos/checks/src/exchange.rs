@@ -6,7 +6,7 @@
 //! Like [`crate::hall`], the checker has its own types and tracks its own copy of every message.
 
 mod clocks;
-mod within;
+mod nested;
 
 pub use clocks::Why;
 

@@ -40,7 +40,7 @@ mod planted {
     use crate::{cli::Format, drill};
     use okno_checks::report::{DrillReport, Outcome};
     use okno_drills::{Drill, Options};
-    use okno_sim::{Config, Kind, Mutant, Run, RunReport, planted};
+    use okno_sim::{Config, Kind, Mutant, Run, RunReport, mutants};
     use serde::Serialize;
     use std::{
         collections::BTreeMap,
@@ -191,7 +191,7 @@ mod planted {
     /// Runs seeds in parallel until one violates an invariant. The lowest failing seed is reported, so the
     /// result does not depend on the host.
     fn hunt(mutant: Mutant, args: &MutantArgs) -> Row {
-        planted::choose(Some(mutant));
+        mutants::choose(Some(mutant));
         let next = AtomicU64::new(args.from);
         let end = args.from + args.seeds;
         let found: Mutex<BTreeMap<u64, RunReport>> = Mutex::default();
@@ -216,7 +216,7 @@ mod planted {
                 });
             }
         });
-        planted::choose(None);
+        mutants::choose(None);
         let found = found.into_inner().expect("a run that panics is a report").pop_first();
         // A run that also fails without the mutant has not caught it.
         let holds_without = found.as_ref().is_some_and(|(_, report)| {

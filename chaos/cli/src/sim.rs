@@ -68,7 +68,7 @@ pub fn run(args: &SimArgs) -> anyhow::Result<Ending> {
     };
     if let Some(mutant) = template.mutant {
         #[cfg(feature = "mutants")]
-        okno_sim::planted::choose(Some(mutant));
+        okno_sim::mutants::choose(Some(mutant));
         #[cfg(not(feature = "mutants"))]
         {
             output::warn(&format!(

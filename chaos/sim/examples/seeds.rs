@@ -21,7 +21,7 @@ fn main() {
     }
     let mut run: Config = line.parse().expect("a run");
     #[cfg(feature = "mutants")]
-    okno_storage::planted::choose(run.mutant);
+    okno_storage::mutants::choose(run.mutant);
     if line.contains("seed=") {
         run.trace = trace;
         let report = Run::new(run.clone()).execute();

@@ -2,9 +2,9 @@
 
 use crate::{
     config::{Config, Kind},
+    monitor::Figures,
     run::{Failure, Run, RunReport},
     services::Facts,
-    watch::Figures,
 };
 use okno_checks::invariants::Invariant;
 use parking_lot::Mutex;

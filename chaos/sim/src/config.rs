@@ -1,6 +1,6 @@
 //! The configuration of a run: its seed, its length and the kinds of fault that may be injected.
 
-use okno_storage::planted::Mutant;
+use okno_storage::mutants::Mutant;
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt, str::FromStr};
 

@@ -4,12 +4,12 @@
 use crate::{
     clock::START_MS,
     config::Kind,
+    monitor::Watch,
     net::Net,
     office::Told,
+    params::Tune,
     queue::{Queue, To, What},
     trace::Trace,
-    tune::Tune,
-    watch::Watch,
 };
 use okno_checks::invariants::Invariant;
 use okno_cluster::core::retention::Retention;

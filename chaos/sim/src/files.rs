@@ -30,7 +30,7 @@ use okno_runtime::{
     files::{Standing, is_placed, may_go},
     query::Snapshot,
 };
-use okno_storage::planted::{self, Mutant};
+use okno_storage::mutants::{self, Mutant};
 use rand::{Rng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
@@ -153,7 +153,7 @@ impl World {
     /// Syncs a replica. Returns false if it does not exist.
     fn sync_blob(&mut self, node: usize, id: FileId) -> bool {
         let blob = self.machines[node].blobs.get_mut(&id);
-        blob.map(|blob| blob.synced |= !planted::is(Mutant::SkipFileFsync)).is_some()
+        blob.map(|blob| blob.synced |= !mutants::is(Mutant::SkipFileFsync)).is_some()
     }
 
     /// Runs one step of an upload.

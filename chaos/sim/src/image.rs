@@ -1,7 +1,7 @@
 //! The initial disk image of a run: a founded cluster with a catalogue and a directory. It is built once per
 //! cluster size by running a fault-free world, and copied for each run.
 
-use crate::{clients::fixtures, node::Machine, tune::Tune, world::World};
+use crate::{clients::fixtures, node::Machine, params::Tune, world::World};
 use okno_domain::entity::Origin;
 use okno_runtime::call::CallResult;
 use okno_storage::{
@@ -80,11 +80,11 @@ const USUAL: [usize; 3] = [1, 3, 5];
 /// Runs `make` with the mutant disabled, so that runs of all mutants start from the same state.
 #[cfg(feature = "mutants")]
 fn sound(make: impl FnOnce()) {
-    use okno_storage::planted::{self, Mutant};
-    let chosen = Mutant::ALL.iter().copied().find(|mutant| planted::is(*mutant));
-    planted::choose(None);
+    use okno_storage::mutants::{self, Mutant};
+    let chosen = Mutant::ALL.iter().copied().find(|mutant| mutants::is(*mutant));
+    mutants::choose(None);
     make();
-    planted::choose(chosen);
+    mutants::choose(chosen);
 }
 
 #[cfg(not(feature = "mutants"))]

@@ -3,9 +3,9 @@
 use crate::{
     clients::fixtures,
     config::{Config, Kind},
+    monitor::Figures,
     office,
     services::Facts,
-    watch::Figures,
     world::World,
 };
 use okno_checks::{
@@ -150,7 +150,7 @@ fn report(config: &Config, mut world: World) -> RunReport {
         *outcomes.entry(name.to_owned()).or_default() += 1;
     }
     let mut verdicts = w.watch.verdicts();
-    for verdict in histories.iter().flat_map(crate::judge::judge) {
+    for verdict in histories.iter().flat_map(crate::history_check::judge) {
         match verdicts.iter_mut().find(|known| known.id == verdict.id) {
             Some(known) if known.held => *known = verdict,
             Some(_) => {}

@@ -3,6 +3,7 @@
 //! call caused which commit.
 
 use crate::clients::{hall::StationSeen, places, translate};
+use convert::{asked, channel_move, hall_move, message, said, slot, ticket, token, window};
 use okno_checks::{
     breaches::{Breach, Breaches},
     exchange::{self, Cause, Digest, Exchange},
@@ -37,9 +38,8 @@ use okno_storage::{
 use serde::de::DeserializeOwned;
 use std::collections::BTreeMap;
 use uuid::Uuid;
-use words::{asked, channel_move, hall_move, message, said, slot, ticket, token, window};
 
-mod words;
+mod convert;
 
 /// The number of a queue's commits read per page.
 const HISTORY_PAGE: usize = 1_024;

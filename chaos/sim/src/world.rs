@@ -12,10 +12,10 @@ use crate::{
     net::{Arrival, End as At, Packet},
     node::{Live, Machine, StartError},
     office::{self, Offices},
+    params::Tune,
     port::{Action, AttemptId, Clients, CommandRequest, Event, SAID},
     queue::{Entry, To, What},
     services::Services,
-    tune::Tune,
 };
 use okno_checks::invariants::Invariant;
 use okno_cluster::status::REASON_REMOVED;

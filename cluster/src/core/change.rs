@@ -22,7 +22,7 @@ use bytes::Bytes;
 use okno_proto::address::Address;
 use okno_storage::{
     members::{MemberChange, MemberRefusal, MemberRole, Members as MemberTable},
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
 };
 use prost_raft::Message as _;
 use raft::{
@@ -208,12 +208,12 @@ impl Driver {
                     return Err(ChangeError::LevelUnsupported { node, level, needs });
                 }
                 let behind = self.behind(node);
-                if !self.is_able(node) && !planted::is(Mutant::PromoteTooEarly) {
+                if !self.is_able(node) && !mutants::is(Mutant::PromoteTooEarly) {
                     return Err(self.unless_unknown(&[node], ChangeError::LearnerBehind { node, behind }));
                 }
             }
         }
-        if plan.after.able < plan.after.quorum && !planted::is(Mutant::PromoteTooEarly) {
+        if plan.after.able < plan.after.quorum && !mutants::is(Mutant::PromoteTooEarly) {
             let voters = plan.after.voters.clone();
             return Err(self.unless_unknown(&voters, ChangeError::QuorumWouldBeLost(Box::new(plan))));
         }

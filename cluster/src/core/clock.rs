@@ -6,7 +6,7 @@
 //! delay makes a peer's clock look slow, so it can only hold timestamps back, never push them ahead.
 
 use crate::api::{NodeId, StampError};
-use okno_storage::planted::{self, Mutant};
+use okno_storage::mutants::{self, Mutant};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A clock report older than this is ignored.
@@ -124,7 +124,7 @@ fn fresh(heard: &Heard, now_ms: u64) -> bool {
 /// Returns the timestamp for a commit. `wall_ms` must be the reading that produced `verdict`. `replicated_ms`
 /// is replicated time; it is 0 before the first commit, which is exempt from the jump check.
 pub fn stamp(verdict: &Verdict, wall_ms: i64, replicated_ms: i64) -> Result<i64, StampError> {
-    let capped = match verdict.ceiling_ms.filter(|_| !planted::is(Mutant::FastClockExpires)) {
+    let capped = match verdict.ceiling_ms.filter(|_| !mutants::is(Mutant::FastClockExpires)) {
         Some(ceiling) => wall_ms.min(wall_ms.saturating_add(ceiling)),
         None => wall_ms,
     };

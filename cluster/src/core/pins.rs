@@ -19,7 +19,7 @@ use crate::{
 use okno_storage::{
     identity::{IdentityRecord, Member},
     members::{MemberEntry, MemberRole, Members as MemberTable},
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -298,7 +298,7 @@ impl Members {
         let mut news = false;
         match self.known.get(&hello.node) {
             Some(known) if self.pinned && *known != hello.incarnation => {
-                if !planted::is(Mutant::AcceptWipedId) {
+                if !mutants::is(Mutant::AcceptWipedId) {
                     return Err(Refusal::Incarnation(hello.node));
                 }
             }

@@ -3,7 +3,7 @@
 //! Invariants: entries that are not applied on this node, or that the receiver of a snapshot will need, are
 //! never truncated. A minimum tail is always retained, so that a briefly absent member needs no snapshot.
 
-use okno_storage::planted::{self, Mutant};
+use okno_storage::mutants::{self, Mutant};
 
 /// The log retention limits from the node's settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub const STEP_MIN: u64 = 1_024;
 
 /// Returns the index through which the log may be truncated, or 0 if nothing may be.
 pub fn cut_through(kept: Retention, facts: Facts<'_>) -> u64 {
-    if planted::is(Mutant::CutLogTooFar) {
+    if mutants::is(Mutant::CutLogTooFar) {
         return facts.last_index;
     }
     let wanted = facts.others.iter().copied().min().unwrap_or(u64::MAX);

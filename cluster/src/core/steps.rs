@@ -20,7 +20,7 @@ use okno_storage::{
     identity::{Identity, IdentityRecord},
     log::{EntryKind, LogEntry, LogStore},
     members::{MemberChange, Members as MemberTable},
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
     snapshot::{self, Candidate, Manifest, SnapshotError},
     state::{AppliedSlice, StateReader, StateStore},
 };
@@ -50,7 +50,7 @@ pub fn vote(identity: &mut Identity, persist: &Persist) -> Result<(), StorageErr
             (r.synced_term, r.synced_index) = (term, index);
         }
         // The vote is also stored with the log. This mutant writes it to neither place.
-        if let Some(vote) = persist.vote().filter(|_| !planted::is(Mutant::ForgetVote)) {
+        if let Some(vote) = persist.vote().filter(|_| !mutants::is(Mutant::ForgetVote)) {
             (r.term, r.vote) = (vote.term, vote.vote);
         }
     })

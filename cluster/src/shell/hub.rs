@@ -5,10 +5,10 @@
 
 use super::{
     apply_signal::ApplySignal,
-    copies::Copies,
     fatal::Fatal,
     inbox::Inbox,
     peers::{Disagreement, Peers},
+    snapshots::Copies,
 };
 use crate::{
     api::{ApplyListener, NodeId, ReadError, Role, RoleState, ShardNotice, ShardPort, StampError, Unknown},

@@ -1,6 +1,6 @@
 //! Handles what the transport receives: handshakes, raft messages, gossip and forwarded calls.
 
-use super::{copies::Copies, hub::Hub};
+use super::{hub::Hub, snapshots::Copies};
 use crate::{
     api::NodeId,
     core::{event::Event, pins::Members},

@@ -4,7 +4,7 @@
 //! - [`apply_thread`]: owns the state, applies the log in slices up to the watermark, and reports outcomes.
 //! - [`hub`]: the state shared by both threads and the handle. [`inbox`]: the raft thread's mailbox.
 //! - [`peers`]: the members' gossip. [`watchdog`]: detects a hung disk.
-//! - [`copies`]: snapshots for members that lack truncated entries.
+//! - [`snapshots`]: snapshots for members that lack truncated entries.
 //! - [`digests`]: passes state views to the digest thread.
 //! - [`fatal`]: process exit. [`raft_log`]: log output of raft-rs.
 //!
@@ -13,7 +13,6 @@
 
 pub mod apply_signal;
 pub mod apply_thread;
-pub mod copies;
 pub mod digests;
 pub mod fatal;
 pub mod hub;
@@ -23,5 +22,6 @@ pub mod pace;
 pub mod peers;
 pub mod raft_log;
 pub mod raft_thread;
+pub mod snapshots;
 pub mod system;
 pub mod watchdog;

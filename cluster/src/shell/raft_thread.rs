@@ -2,9 +2,9 @@
 //! of the log and of `identity`. `core::turn` defines the steps of a turn.
 
 use super::{
-    copies::Copies,
     fatal::EXIT_IO,
     hub::{APPEND_BOUNDS_US, Hub, RaftFacts},
+    snapshots::Copies,
     system,
 };
 use crate::{

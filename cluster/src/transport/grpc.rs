@@ -2,10 +2,10 @@
 
 use super::{
     ConnectError, CopyLimits, ForwardError, Gossip, Inlet, PeerConnector, PeerIdentity, Refusal, Transport,
-    copy::{self, Sending},
+    addresses::Places,
     link::{Link, refused},
-    places::Places,
     queue::{PeerQueue, ReplyQueue},
+    snapshot::{self, Sending},
     wire,
 };
 use crate::{
@@ -247,7 +247,7 @@ impl Rpc for PeerEndpoint {
         let Some(certificate) = request.extensions().get::<PeerIdentity>().cloned() else {
             return Err(refused(&Refusal::Certificate("none".into())));
         };
-        let answers = copy::receive(self.inlet.clone(), certificate, request.into_inner()).await?;
+        let answers = snapshot::receive(self.inlet.clone(), certificate, request.into_inner()).await?;
         Ok(Response::new(answers))
     }
 

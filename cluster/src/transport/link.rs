@@ -1,7 +1,7 @@
 //! The outbound stream to one peer. It connects, performs the handshake, sends frames, and reconnects after a
 //! failure.
 
-use super::{Inlet, PeerConnector, Refusal, places::Places, queue::PeerQueue, wire};
+use super::{Inlet, PeerConnector, Refusal, addresses::Places, queue::PeerQueue, wire};
 use crate::{
     api::NodeId,
     settings::{FRAME_BYTES_MAX, FRAME_RECEIVE_MAX},

@@ -4,11 +4,11 @@
 //! Nothing here may block. Queues are bounded: a raft message that does not fit is dropped (raft
 //! retransmits), and a forwarded call that does not fit fails as not sent.
 
-pub mod copy;
+pub mod addresses;
 pub mod grpc;
 pub mod link;
-pub mod places;
 pub mod queue;
+pub mod snapshot;
 pub mod wire;
 
 use crate::{api::NodeId, status::MemberAlarm};

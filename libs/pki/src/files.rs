@@ -2,7 +2,7 @@
 //! without a byte order mark or indentation, and with any line endings. For other formats, the error names
 //! the format and explains how to convert it.
 
-use crate::own::Remark;
+use crate::diagnose::Remark;
 use rustls_pki_types::{
     CertificateDer, CertificateRevocationListDer, PrivateKeyDer,
     pem::{PemObject, SectionKind},

@@ -2,25 +2,25 @@
 //! ones.
 //!
 //! - `files`: reads the file formats that users supply.
-//! - `facts`: a certificate's name, serial number and validity.
+//! - `info`: a certificate's name, serial number and validity.
 //! - `trust`: verification against authorities and their revocation lists.
 //! - `lists`: a single revocation list.
-//! - `own`: diagnostics for a certificate's holder.
+//! - `diagnose`: diagnostics for a certificate's holder.
 //! - `authority`: issues certificates and revocation lists.
 //!
 //! This crate knows nothing about settings, addresses or alarms; the calling program adds that context.
 
 mod authority;
-mod facts;
+mod diagnose;
 pub mod files;
+mod info;
 mod lists;
-mod own;
 mod trust;
 
 pub use authority::{Authority, Issued, Revoked, Usage, Wanted};
-pub use facts::{Validity, moment, name_of, serial_of};
+pub use diagnose::{Remark, Role, pair, remarks};
+pub use info::{Validity, moment, name_of, serial_of};
 pub use lists::RevocationList;
-pub use own::{Remark, Role, pair, remarks};
 pub use trust::{ClientVerifier, Purpose, Trust};
 
 use std::{sync::Arc, time::SystemTime};

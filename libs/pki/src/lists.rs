@@ -1,6 +1,6 @@
 //! A certificate revocation list (CRL): its scope, its age and its signer.
 
-use crate::facts::{moment, parse};
+use crate::info::{moment, parse};
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer};
 use std::path::{Path, PathBuf};
 use webpki::{CertRevocationList, OwnedCertRevocationList};

@@ -4,9 +4,9 @@
 //! that has renewed its key also has two valid lists, each for the certificates under one key.
 
 use crate::{
-    facts::{Validity, moment, name_of, parse},
+    diagnose::Remark,
+    info::{Validity, moment, name_of, parse},
     lists::RevocationList,
-    own::Remark,
 };
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, OtherError, RootCertStore, SignatureScheme,

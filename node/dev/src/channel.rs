@@ -3,8 +3,8 @@
 //! reaches the case byte for byte.
 
 use crate::{
+    client::Desk,
     cluster::DevCluster,
-    desk::Desk,
     fixtures,
     ledger::Ledger,
     prepare::{DevFile, NodeEntry},

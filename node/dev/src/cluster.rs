@@ -5,7 +5,7 @@
 //! of its log.
 
 use crate::{
-    desk::Desk,
+    client::Desk,
     prepare::{self, DevFile},
     processes::NodeProcess,
 };

@@ -21,7 +21,7 @@ pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
     for (id, _) in people {
         ready(&admin, &pages, id).await.with_context(|| format!("opening the account of {id}"))?;
     }
-    crate::books::fill(&admin).await.context("putting in examples of registers and guides")?;
+    crate::samples::fill(&admin).await.context("putting in examples of registers and guides")?;
     terminal.plain("");
     terminal.plain(&format!("Страницы: {home} — пароль у всех {PASSWORD}"));
     for (id, role) in people {

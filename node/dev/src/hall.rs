@@ -3,12 +3,12 @@
 //! resumes work.
 
 use crate::{
+    client::Desk,
     cluster::DevCluster,
-    desk::Desk,
     fixtures,
     ledger::Ledger,
-    station::{Station, window_is},
     terminal::{Terminal, decimal},
+    workstation::{Station, window_is},
 };
 use anyhow::{Context, Result, bail};
 use okno_client::{Board, v1 as proto};

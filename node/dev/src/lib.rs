@@ -1,29 +1,29 @@
 //! `okno dev` runs a demo cluster of real processes on the local host. It narrates a visitor's case (the
 //! "story") while background clients write and the leader is killed. It then verifies that every node has
-//! every acknowledged write. `scene` holds the overall sequence.
+//! every acknowledged write. `scenario` holds the overall sequence.
 //!
 //! The demo uses only the public API, like any other client. Its only other intervention is SIGKILL.
 
-mod books;
 mod certificates;
 mod channel;
+mod client;
 mod cluster;
 mod demo;
-mod desk;
 mod fixtures;
 mod hall;
 mod ledger;
-mod picture;
 mod ports;
 mod prepare;
 mod processes;
 mod receipt;
-mod scene;
-mod state;
-mod station;
+mod samples;
+mod scenario;
+mod smev;
 mod story;
+mod summary;
 mod terminal;
-mod verdict;
+mod verify;
+mod workstation;
 mod writers;
 
 use crate::terminal::Terminal;
@@ -85,7 +85,7 @@ pub fn run(arguments: &DevArgs) -> ExitCode {
             None => (temporary_directory()?, true),
         };
         let runtime = runtime()?;
-        let outcome = runtime.block_on(scene::run(arguments, &directory, &terminal));
+        let outcome = runtime.block_on(scenario::run(arguments, &directory, &terminal));
         // Background tasks must not outlive the child processes that they call.
         runtime.shutdown_background();
         if temporary {

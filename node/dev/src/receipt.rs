@@ -1,7 +1,7 @@
 //! Prints the receipt of the demo case. It is rendered from its template, stored with the case, displayed,
 //! and saved as an HTML file.
 
-use crate::{desk::Desk, terminal::Terminal};
+use crate::{client::Desk, terminal::Terminal};
 use anyhow::{Context, Result, ensure};
 use okno_client::v1 as proto;
 use std::{

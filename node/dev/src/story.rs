@@ -2,7 +2,7 @@
 //! R-C1, R-C2).
 
 use crate::{
-    desk::Desk,
+    client::Desk,
     fixtures,
     ledger::Ledger,
     terminal::{Terminal, counted, decimal},

@@ -1,7 +1,7 @@
 //! The background load of the demo: officers at sixteen windows of another office, each serving its own
 //! visitors. Their acknowledged writes are recorded in the ledger.
 
-use crate::{desk::Desk, fixtures, ledger::Ledger};
+use crate::{client::Desk, fixtures, ledger::Ledger};
 use anyhow::{Context, Result};
 use okno_client::{CallError, v1 as proto};
 use proto::advance_case_request::Step;

@@ -5,7 +5,7 @@ use crate::{exchange::Exchange, locked::pass_of, nodes::Nodes, settings::Setting
 use anyhow::{Context as _, Result, bail};
 use okno_domain::{
     exchange::Content,
-    outpost::{Pass, Verdict},
+    office_sync::{Pass, Verdict},
 };
 use okno_runtime::office::{Ask, Said};
 use okno_sealed::{Machine, RecoveryCode, Secret};

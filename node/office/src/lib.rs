@@ -22,7 +22,7 @@ mod listeners;
 mod locked;
 mod nodes;
 mod ops;
-mod passing;
+mod proxy;
 mod report;
 mod serve;
 mod services;

@@ -9,7 +9,7 @@ use crate::{
 use anyhow::Result;
 use okno_api::offline::handle::Shared;
 use okno_backoff::Backoff;
-use okno_domain::outpost::Verdict;
+use okno_domain::office_sync::Verdict;
 use okno_infra::systemd;
 use okno_runtime::office::Frame;
 use okno_sealed::Machine;

@@ -6,7 +6,7 @@ use crate::{
     locked::{self, Door, Knock, Opened},
     nodes::Nodes,
     ops::{self, Ops},
-    passing::Passing,
+    proxy::Passing,
     report::{Report, State},
     services::{Parts, Services},
     settings::Settings,

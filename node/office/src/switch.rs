@@ -7,7 +7,7 @@
 use crate::{
     call::{Answer, Call, language_of, not_now, problem_of},
     nodes::Nodes,
-    passing::{FILE_CONTENT, Passed, Passing},
+    proxy::{FILE_CONTENT, Passed, Passing},
     report::{Report, State},
     services::{Passage, Services, not_here, reads_the_world},
 };

@@ -6,8 +6,8 @@ use crate::{
     definition::{Measure, Source},
     dimension::{Axis, Base, Dimension, Filter, Sieve},
     error::told,
-    figure::{Figure, How, Of, Unit, Which},
     formula,
+    measure::{Figure, How, Of, Unit, Which},
     plan::{self, Plan},
     store::record::{self, Field, Names, Record},
 };

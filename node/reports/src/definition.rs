@@ -5,8 +5,8 @@ use crate::{
     FactKind,
     dimension::{Base, Dimension, Filter},
     error::{expect_code, fault, from_toml, told},
-    figure::{self, Figure, Unit},
     formula::{self, Term},
+    measure::{self, Figure, Unit},
 };
 use okno_domain::{
     catalogue::Text,
@@ -364,13 +364,13 @@ impl Definition {
         }
         let code_of = |column: &ColumnV1| column.code.clone().or(column.figure.clone()).unwrap_or_default();
         let codes: Vec<String> = columns.iter().map(code_of).collect();
-        let figures = || figure::ALL.iter().map(|figure| figure.code);
+        let figures = || measure::ALL.iter().map(|figure| figure.code);
         for (at, column) in columns.into_iter().enumerate() {
             let (place, code) = (format!("column {}", at + 1), codes[at].clone());
             let filters = self.filters_of(&format!("{place}, filter"), column.filter)?;
             let (terms, opens, title, unit) = match (column.figure, column.formula) {
                 (Some(name), None) if column.unit.is_none() => {
-                    let figure = figure::find(&name)
+                    let figure = measure::find(&name)
                         .ok_or_else(|| unknown(REPORT_INVALID, &place, &name, figures()))?;
                     let measure = self.measure(&place, figure, filters)?;
                     let title = Text { ru: figure.ru.to_owned(), en: figure.en.to_owned() };
@@ -400,7 +400,7 @@ impl Definition {
                                             .iter()
                                             .map(String::as_str)
                                             .chain(figures().map(|code| -> &str { code }));
-                                        let figure = figure::find(&name)
+                                        let figure = measure::find(&name)
                                             .ok_or_else(|| unknown(REPORT_INVALID, &place, &name, known))?;
                                         Source::Measure(self.measure(&place, figure, Vec::new())?)
                                     }

@@ -9,8 +9,8 @@ use okno_domain::{
     case::{self, ExchangeState, InteragencyRequest},
     catalogue, complaint, directory,
     entity::{Kind, Principal},
-    mark,
     queue::{self, TicketState},
+    rating,
     registry::AnyEvent,
 };
 use serde_json::{Value, json};
@@ -68,7 +68,7 @@ fn told(event: &AnyEvent) -> Option<Value> {
             "event": "complaint-ended", "outcome": decision(&ended.outcome), "on": ended.on,
             "deadline": ended.deadline.as_ref().map(|deadline| deadline.date),
         }),
-        AnyEvent::Mark(mark::Event::Given(given)) => json!({
+        AnyEvent::Mark(rating::Event::Given(given)) => json!({
             "event": "marks", "office": given.about.office, "service": given.about.service, "on": given.on, "marks": given.marks,
         }),
         _ => return None,

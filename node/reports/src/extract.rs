@@ -11,8 +11,8 @@ use okno_domain::{
     case::{self, ExchangeState, InteragencyRequest, Life, Mark, Outcome, State, Step},
     complaint, directory,
     entity::{EntityRef, Kind, Principal},
-    mark,
     queue::{self, statistics::Ending},
+    rating,
     registry::AnyEvent,
     time::{DAY_MS, HOUR_MS, MINUTE_MS, local_date, plus_days},
 };
@@ -416,8 +416,8 @@ impl Known {
 /// case.
 fn marks(entry: Entry<'_>, facts: &mut Vec<Fact>) {
     for event in entry.events {
-        let AnyEvent::Mark(mark::Event::Given(given)) = event else { continue };
-        let asked = mark::CRITERIA.into_iter().zip(given.marks).filter(|(_, mark)| *mark != 0);
+        let AnyEvent::Mark(rating::Event::Given(given)) = event else { continue };
+        let asked = rating::CRITERIA.into_iter().zip(given.marks).filter(|(_, mark)| *mark != 0);
         facts.extend(asked.map(|(criterion, mark)| Fact {
             index: entry.index,
             at_ms: entry.time_ms,

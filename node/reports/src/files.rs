@@ -5,8 +5,8 @@ use crate::{
     Error, Question, Table,
     compute::Row,
     dimension::{Base, Dimension},
-    figure::Unit,
-    words::Words,
+    labels::Words,
+    measure::Unit,
 };
 use jiff::civil::Date;
 use rust_xlsxwriter::{ExcelDateTime, Format as Style, FormatAlign, FormatBorder, Workbook, XlsxError};

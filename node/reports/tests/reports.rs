@@ -18,12 +18,13 @@ use okno_domain::{
 use okno_reports::{
     Definition, Error, Fact, FactKind, Period, Question, Sight, Store, Table, View, definition, export,
     extract::{Entry, Extractor, Past},
-    figure, figures,
+    figures,
     files::{self, Format},
+    labels::Words,
+    measure,
     plan::Plan,
     schedule::Schedule,
     store::Place,
-    words::Words,
 };
 use std::{fs, process::Command, sync::Arc};
 
@@ -297,7 +298,7 @@ fn the_script_and_the_manual_know_every_figure_and_the_script_counts_alike() {
         let output = script.output().unwrap();
         assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
         let counted: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
-        for figure in figure::ALL {
+        for figure in measure::ALL {
             assert!(manual.contains(&format!("`{}`", figure.code)), "{} is not in the manual", figure.code);
             if figure.counts() {
                 let theirs =

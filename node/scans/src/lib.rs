@@ -9,12 +9,12 @@
 //! CCITT). Composing joins such pages, and rendering passes one to poppler's `pdftoppm`, so the officer sees
 //! exactly what the document will contain.
 
-mod inside;
+mod child;
 mod refusal;
 mod wire;
 mod worker;
 
-pub use inside::serve;
+pub use child::serve;
 pub use refusal::{Content, Refusal};
 pub use worker::{Error, Limits, Worker};
 

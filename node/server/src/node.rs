@@ -10,7 +10,7 @@ mod health;
 use crate::{
     certificates::listeners::{self, Sides},
     features::operations::http::{Checks, Ops, router},
-    metrics::population::Population,
+    metrics::row_counts::Population,
     pages, quarantine,
     settings::{Settings, warnings::doubts},
     stores::{Claim, Started},

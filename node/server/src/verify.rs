@@ -8,7 +8,7 @@ use okno_infra::{
     chain as chain_text,
     security_log::{self, Held},
 };
-use okno_ops::backup::files::named;
+use okno_ops::backup::files::referenced;
 use okno_storage::{
     chain_step,
     engine::Engine,
@@ -79,7 +79,7 @@ fn files(
     faults: &mut Vec<String>,
 ) -> Result<Option<FilesReport>, StorageError> {
     let (mut report, mut store, mut damaged) = (FilesReport::default(), None, 0);
-    named::each(view, |id| {
+    referenced::each(view, |id| {
         report.named += 1;
         if !files::lies_in(directory, id) {
             report.lacking += 1;

@@ -3,12 +3,12 @@
 //! The mathematics and the building of chains are the system's OpenSSL with its GOST engine. These means are not
 //! certified: a region that needs certified ones replaces the whole program (docs/operator/signer.md).
 
+pub mod backend;
 mod cms;
 pub mod conform;
 mod der;
 pub mod engine;
 mod gost;
-pub mod means;
 pub mod serve;
 pub mod settings;
 pub mod trial;

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Parser, Subcommand};
-use okno_signer::means::Means;
+use okno_signer::backend::Means;
 use okno_signer::settings::Settings;
 use okno_signer::{conform, engine, serve, trial};
 use tracing_subscriber::EnvFilter;

@@ -12,7 +12,7 @@ use anyhow::{Context as _, Result, ensure};
 use okno_signing::contract::{Answer, MAX_CONTENT, MAX_LINE, Request};
 use okno_signing::{Reason, Refusal};
 
-use crate::means::{Given, Means};
+use crate::backend::{Given, Means};
 use crate::settings::{Settings, files};
 
 const MAX_CONNECTIONS: usize = 128;

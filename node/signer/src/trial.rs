@@ -15,9 +15,9 @@ use openssl::pkey::{PKey, Private};
 use openssl::x509::extension::{AuthorityKeyIdentifier, BasicConstraints, KeyUsage, SubjectKeyIdentifier};
 use openssl::x509::{X509, X509Name};
 
+use crate::backend::load_key;
 use crate::der::{self, put};
 use crate::gost::{self, Key};
-use crate::means::load_key;
 use crate::settings::KeyFiles;
 use crate::trust::{List, certificates_in};
 

@@ -8,7 +8,7 @@
 //! - `server`: the listener, TLS, headers and routes.
 //! - `assets`: the script, the service worker and the style sheet.
 //! - `visit`: identifies the person or device behind a request.
-//! - `trouble`: displays failed calls.
+//! - `error`: displays failed calls.
 //! - `forms`: request ids and secrets of forms.
 //! - `ui`: the page layout and its components, in Russian and English.
 //! - `live`: a page's WebSocket, which carries live updates and renews the workstation's lease.
@@ -23,6 +23,7 @@
 //! - Pages work without JavaScript. With it, they fail over to another node when theirs dies.
 
 mod assets;
+mod error;
 mod forms;
 mod hall;
 mod live;
@@ -30,7 +31,6 @@ mod office;
 mod screens;
 mod server;
 mod tls;
-mod trouble;
 mod ui;
 mod visit;
 

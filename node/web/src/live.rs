@@ -12,8 +12,8 @@
 use crate::{
     hall::{Picture, Seat},
     office::Line,
-    screens::{desk, office::notice::Notice},
-    ui::words::notices,
+    screens::{desk, office::banner::Notice},
+    ui::labels::notices,
     visit::{Instead, Signed},
 };
 use axum::{

@@ -3,8 +3,8 @@
 //! cluster through it on that person's or device's behalf.
 
 use crate::{
+    error::{Shown, Trouble},
     server::{App, Remote, remote_of},
-    trouble::{Shown, Trouble},
     ui::Language,
 };
 use axum::{

@@ -2,7 +2,7 @@
 //! another endpoint after the last sequence number seen. The queue assigns these numbers, so they are valid
 //! on every node.
 
-use crate::{client::Client, error::CallError, resumed::Resumed};
+use crate::{client::Client, error::CallError, resumable::Resumed};
 use okno_proto::v1::{TicketRef, WatchBoardRequest, WatchBoardResponse};
 use std::collections::BTreeMap;
 

@@ -3,7 +3,7 @@
 
 use crate::{
     error::SetupError,
-    mistrust::{Mistrust, explain},
+    trust_error::{Mistrust, explain},
 };
 use hyper_util::rt::TokioIo;
 use okno_pki::{Remark, Role, files, now, pair, provider, remarks};

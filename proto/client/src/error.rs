@@ -1,7 +1,7 @@
 //! The errors of a call (docs/contributor/rules.md, "three honest outcomes") and how they are derived from a
 //! gRPC status.
 
-use crate::mistrust::Mistrust;
+use crate::trust_error::Mistrust;
 use okno_proto::calls::Effect;
 use std::{collections::BTreeMap, error::Error as StdError, fmt, path::PathBuf, time::Duration};
 use tonic::{Code, Status};

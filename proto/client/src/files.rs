@@ -4,7 +4,7 @@
 use crate::{
     client::{CallOptions, Client},
     error::{CallError, Class, Problem},
-    resumed::Resumed,
+    resumable::Resumed,
 };
 use okno_proto::v1::{
     FileRef, FinishUploadRequest, GetFileContentRequest, GetFileContentResponse, Upload, UploadPieceRequest,

@@ -16,13 +16,13 @@ mod context;
 mod error;
 mod files;
 pub mod letters;
-mod mistrust;
 #[doc(hidden)]
 pub mod money;
-mod resumed;
+mod resumable;
 pub mod retry;
 pub mod state;
 pub mod tickets;
+mod trust_error;
 mod watch;
 
 pub use board::{Board, BoardWatch};

@@ -1,7 +1,7 @@
 //! Watches cases or an office's queue across nodes. When the stream breaks or goes silent, it resumes at
 //! another endpoint after the last change seen.
 
-use crate::{client::Client, error::CallError, resumed::Resumed};
+use crate::{client::Client, error::CallError, resumable::Resumed};
 use okno_proto::v1::{WatchCasesRequest, WatchCasesResponse, WatchQueueRequest, WatchQueueResponse};
 
 /// A stream of case changes that survives the loss of a node. Delivery is at least once: a change seen just

@@ -5,7 +5,7 @@
 //! with the family as a key prefix. A crash rolls back to the last durable transaction, which includes all
 //! earlier ones.
 
-use crate::{SealedError, StoreKey, place, sectors::Sectors};
+use crate::{SealedError, StoreKey, file_ops, sectors::Sectors};
 use bytes::Bytes;
 use okno_storage::{
     engine::{Batch, BatchOp, Cf, Engine, Read, Sync, Visit},
@@ -59,13 +59,13 @@ impl SealedEngine {
     /// takes as long as reading them. Fails with [`SealedError::WrongKey`] or [`SealedError::InUse`] before
     /// anything is written, or with [`SealedError::Damaged`].
     pub fn open(path: &Path, key: &StoreKey) -> Result<Self, SealedError> {
-        let lock = place::lock(path)?;
+        let lock = file_ops::lock(path)?;
         let mut engine = match OpenOptions::new().read(true).write(true).open(path) {
             Ok(file) => Self::open_on(FileBackend::new(file), key)?,
             // Create it under a temporary name, because redb rejects a file whose creation was interrupted.
             Err(why) if why.kind() == io::ErrorKind::NotFound => {
-                let engine = Self::create_on(FileBackend::new(place::draft(path)?), key)?;
-                place::publish(path)?;
+                let engine = Self::create_on(FileBackend::new(file_ops::draft(path)?), key)?;
+                file_ops::publish(path)?;
                 engine
             }
             Err(why) => return Err(SealedError::io(path)(why)),

@@ -15,7 +15,7 @@ use crate::{
     error::StorageError,
     keys,
     log::{self, EntryKind, LogEntry},
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
     rows::{self, Head, JournalFacts},
     schema,
     state::{AppliedEntry, RememberedRequest},
@@ -183,7 +183,7 @@ impl<'a> Step<'a> {
             }
         }
         let fenced = |reason| Ok(Outcome::Fenced(reason));
-        let term = if planted::is(Mutant::CompareCurrentTerm) {
+        let term = if mutants::is(Mutant::CompareCurrentTerm) {
             log::stored_hard_state(self.read)?.term
         } else {
             entry_term
@@ -194,7 +194,7 @@ impl<'a> Step<'a> {
         if self.quarantined(&commit.entity)? {
             return fenced(FenceReason::Quarantined);
         }
-        if commit.base != self.head(&commit.entity)?.id && !planted::is(Mutant::DropBaseCheck) {
+        if commit.base != self.head(&commit.entity)?.id && !mutants::is(Mutant::DropBaseCheck) {
             return fenced(FenceReason::Base);
         }
         let buried = match &commit.system {
@@ -203,7 +203,7 @@ impl<'a> Step<'a> {
         };
         // Under the mutant `DeliverTwice` the courier sends each message twice, and this lets it be consumed
         // twice.
-        let unchecked = if planted::is(Mutant::DeliverTwice) { commit.consumed.len() } else { 0 };
+        let unchecked = if mutants::is(Mutant::DeliverTwice) { commit.consumed.len() } else { 0 };
         for message in commit.consumed.iter().skip(unchecked).chain(buried) {
             if !self.in_outbox(message)? {
                 return fenced(FenceReason::Message);
@@ -221,7 +221,7 @@ impl<'a> Step<'a> {
 
     /// Returns the staged changes that the checks see.
     fn staged(&self) -> &Overlay {
-        if planted::is(Mutant::FenceWithoutOverlay) {
+        if mutants::is(Mutant::FenceWithoutOverlay) {
             return const { &Overlay::EMPTY };
         }
         &self.overlay
@@ -306,7 +306,7 @@ impl<'a> Step<'a> {
                 self.batch.delete(Cf::Timer, key);
             }
         }
-        for reply in commit.replies.iter().filter(|_| !planted::is(Mutant::DropRememberedReply)) {
+        for reply in commit.replies.iter().filter(|_| !mutants::is(Mutant::DropRememberedReply)) {
             let key = keys::request(&reply.request.key);
             let row = rows::request(&reply.request.hash, index, &reply.reply)?;
             self.overlay.requests.insert(key.clone(), Bytes::copy_from_slice(&row));

@@ -4,11 +4,11 @@
 //! A release writes a new format only once the cluster's level guarantees that every member can read it.
 //! Until then the cluster can roll back to the previous release, one node at a time.
 //!
-//! A build with mutants can pose as the next release ([`planted::be_next_release`]). It supports one more
+//! A build with mutants can pose as the next release ([`mutants::be_next_release`]). It supports one more
 //! level, at which it writes commits in a format that no shipped binary decodes. Tests use it to exercise
 //! rolling upgrades.
 
-use crate::planted::{self, Mutant};
+use crate::mutants::{self, Mutant};
 
 /// The highest feature level that this release supports. The domain marks what each level added: fields with
 /// `Since`, and events and messages with their `level`.
@@ -34,14 +34,14 @@ pub(crate) const COMMIT_VERSION_NEXT: u16 = 0x7FFF;
 /// Returns the highest feature level that this process supports.
 #[inline]
 pub fn known() -> u32 {
-    FEATURE_LEVEL + u32::from(planted::is_next_release())
+    FEATURE_LEVEL + u32::from(mutants::is_next_release())
 }
 
 /// Returns the format version in which this process writes a commit at `level`.
 #[inline]
 pub(crate) fn commit_version(level: u32, note: bool) -> u16 {
-    let next = planted::is_next_release() && level > FEATURE_LEVEL;
-    if next || planted::is(Mutant::EncodeBeforeLevel) {
+    let next = mutants::is_next_release() && level > FEATURE_LEVEL;
+    if next || mutants::is(Mutant::EncodeBeforeLevel) {
         COMMIT_VERSION_NEXT
     } else if note {
         COMMIT_VERSION_NOTE
@@ -53,7 +53,7 @@ pub(crate) fn commit_version(level: u32, note: bool) -> u16 {
 /// Returns true if this process can read commits of this format version.
 #[inline]
 pub(crate) fn reads_commit(version: u16) -> bool {
-    let next = planted::is_next_release() || planted::is(Mutant::EncodeBeforeLevel);
+    let next = mutants::is_next_release() || mutants::is(Mutant::EncodeBeforeLevel);
     version <= COMMIT_VERSION_NOTE || (version == COMMIT_VERSION_NEXT && next)
 }
 

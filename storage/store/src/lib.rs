@@ -30,7 +30,7 @@ pub mod level;
 pub mod log;
 pub mod members;
 pub mod memory;
-pub mod planted;
+pub mod mutants;
 pub mod priority;
 pub mod recover;
 #[cfg(feature = "rocksdb")]

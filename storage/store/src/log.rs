@@ -13,7 +13,7 @@ use crate::{
     engine::{Batch, Cf, Engine, Read, Sync},
     error::StorageError,
     keys,
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
     rows,
 };
 use bytes::Bytes;
@@ -190,7 +190,7 @@ impl LogStore {
             Some(bytes) => rows::parse_mark(&bytes)?.0,
             None => 0,
         };
-        if through > applied && !planted::is(Mutant::CutLogTooFar) {
+        if through > applied && !mutants::is(Mutant::CutLogTooFar) {
             return Err(corrupt("log", format!("cut up to {through} asked, applied is {applied}")));
         }
         let term = self.term(through_now)?.ok_or_else(|| {
@@ -342,14 +342,14 @@ impl LogStore {
     ) -> Result<(), StorageError> {
         let mut batch = Batch::default();
         let cut_from = self.stage(&entries, &mut batch)?;
-        let hard_state = hard_state.filter(|_| !planted::is(Mutant::ForgetVote));
+        let hard_state = hard_state.filter(|_| !mutants::is(Mutant::ForgetVote));
         if let Some(hard_state) = hard_state {
             batch.put(Cf::Meta, keys::HARD_STATE.to_vec(), hard_state_row(hard_state)?);
         }
         if batch.is_empty() {
             return Ok(());
         }
-        let sync = sync && !planted::is(Mutant::SkipLogFsync);
+        let sync = sync && !mutants::is(Mutant::SkipLogFsync);
         self.0.engine.write(batch, if sync { Sync::Yes } else { Sync::No })?;
         let mut inner = self.0.inner.lock();
         if let Some(index) = cut_from {

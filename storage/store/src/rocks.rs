@@ -32,7 +32,7 @@ use std::{
     },
 };
 
-mod figures;
+mod metrics;
 mod threads;
 
 const MIB: usize = 1024 * 1024;

@@ -16,7 +16,7 @@ use crate::{
     keys,
     log::{EntryKind, LogEntry},
     members::{MemberChange, MemberRefusal, Members},
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
     rows::{self, MarkV1},
     view,
 };
@@ -287,7 +287,7 @@ impl StateStore {
         overlay: Overlay,
         sync: Sync,
     ) -> Result<(), StorageError> {
-        if planted::is(Mutant::SplitApplyBatch) {
+        if mutants::is(Mutant::SplitApplyBatch) {
             let (marks, rows) = batch.ops.into_iter().partition(is_mark);
             self.shared.engine.write(Batch { ops: rows, bytes: 0 }, Sync::No)?;
             self.shared.engine.write(Batch { ops: marks, bytes: 0 }, Sync::No)?;

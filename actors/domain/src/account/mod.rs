@@ -15,7 +15,7 @@
 //!   changes, because anyone who knew the old password may have created it.
 
 mod esia;
-mod retell;
+mod replay;
 mod types;
 
 pub use types::{Command, EsiaSignIn, Event, Holder, Part, Reply, Root, Session, SignIn, Way};
@@ -26,7 +26,7 @@ use crate::{
     exchange::{BodyRef, Content},
     level,
     message::Message,
-    outpost::{Retelling, Told},
+    office_sync::{Retelling, Told},
     refusal::{
         ACCOUNT_UNKNOWN, MESSAGE_UNEXPECTED, PERSON_UNKNOWN, SESSION_OVER, SIGN_IN_LOCKED, SIGN_IN_WRONG,
         TIMER_UNKNOWN, refuse,

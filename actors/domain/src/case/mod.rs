@@ -3,16 +3,16 @@
 //!
 //! - [`life`]: states, steps and the transition table. [`types`]: commands, events and state.
 //! - `decide`: opening and documents. `officer`: assignment to an officer. `steps`: deciding steps.
-//! - `days`: terms, suspensions and deadlines under the current calendars. `terms`: their timers.
+//! - `deadlines`: terms, suspensions and deadlines under the current calendars. `timers`: their timers.
 //! - `check`: input validation. `correct`: corrections of applicants. `listing`: name, telephone and officer
 //!   indexes.
 //! - [`exchanges`]: records of traffic with channels. `ask`: outbound request groups.
-//! - [`ways`]: requests by post and telephone. `feed`: register entries made from the result.
+//! - [`correspondence`]: requests by post and telephone. `feed`: register entries made from the result.
 //! - [`inbox`]: electronic applications. [`set`]: the documents for the authority. [`handover`]: their
 //!   delivery.
 //! - [`prints`]: printed forms. [`notices`]: notices to the applicant.
 //! - [`scans`]: the files of documents. [`signatures`]: electronic signatures.
-//! - `retell`: replay of offline actions. `footing`: their preconditions. `sound`: their validation.
+//! - `retell`: replay of offline actions. `footing`: their preconditions. `replay_checks`: their validation.
 //!
 //! Invariants:
 //!
@@ -24,35 +24,35 @@
 //! - Index rows by name, telephone and officer belong to parts, and exist from the `Listed` event on.
 //! - Adding a document changes no index row, so it writes only the root and the document.
 
-mod ask;
 pub mod charges;
 mod check;
 mod correct;
-mod days;
+mod deadlines;
 mod decide;
 pub mod exchanges;
 mod feed;
-mod footing;
 pub mod handover;
 pub mod inbox;
 pub mod kinds;
 pub mod notices;
 mod officer;
+mod outbound;
+mod precondition;
 #[cfg(feature = "test-faults")]
 pub use decide::faults;
+pub mod correspondence;
 pub mod life;
 mod listing;
 pub mod printable;
 pub mod prints;
-mod retell;
+mod replay;
+mod replay_checks;
 pub mod scans;
 pub mod set;
 pub mod signatures;
-mod sound;
 mod steps;
-mod terms;
+mod timers;
 pub mod types;
-pub mod ways;
 
 pub(crate) use decide::stamp;
 pub use exchanges::{AskBody, Asking, AskingState, CaseLetter, Dealt, Exchange, ExchangeState, LETTERS_MAX};
@@ -70,7 +70,7 @@ use crate::{
     level,
     message::Message,
     number::CaseNumber,
-    outpost::{Footing, Retelling, Told},
+    office_sync::{Footing, Retelling, Told},
     people::{Applicant, applicant_key},
     rows::{self, ApplicantKey},
 };

@@ -4,9 +4,9 @@
 use super::{
     Advanced, Case, DueDates, Event, INTERAGENCY_MAX, InteragencyRequest, Life, Outcome, Reply, Root,
     STEPS_MAX, State, Step, StepRecord, Stepped, check,
-    days::Place,
+    deadlines::Place,
     decide::{done, known, stamp},
-    get, life, terms,
+    get, life, timers,
 };
 use crate::{
     entity::{Context, Decision, Refusal},
@@ -52,8 +52,8 @@ impl Case {
 
         let mut after =
             Root { life: life.clone(), due: due.clone(), marks: self.root.marks.clone(), ..Root::default() };
-        let cleared = terms::clear_outdated(&mut after, context.now_ms, &place);
-        let timers = terms::changes(&terms::wanted(&self.root, &place), &terms::wanted(&after, &place));
+        let cleared = timers::clear_outdated(&mut after, context.now_ms, &place);
+        let timers = timers::changes(&timers::wanted(&self.root, &place), &timers::wanted(&after, &place));
 
         let number = self.root.steps_last + 1;
         let reply = Advanced {
@@ -106,7 +106,7 @@ impl Case {
                     sent_ms: now_ms,
                     answered_ms: None,
                     answer: String::new(),
-                    ways: super::ways::Ways::default(),
+                    ways: super::correspondence::Ways::default(),
                 };
                 Change { request: Some(request), ..keep(Life::Interagency) }
             }

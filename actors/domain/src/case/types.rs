@@ -92,7 +92,7 @@ pub enum Command {
     /// Records an interagency request or its answer, with how it was delivered (R-C19).
     Correspond {
         step: Step,
-        way: Box<super::ways::Way>,
+        way: Box<super::correspondence::Way>,
     },
     /// Sends the case's document set to the authority through a channel.
     SendSet(Box<Dispatch>),
@@ -259,7 +259,7 @@ pub struct InteragencyRequest {
     pub answered_ms: Option<i64>,
     pub answer: String,
     #[serde(with = "Since::<6>")]
-    pub ways: super::ways::Ways,
+    pub ways: super::correspondence::Ways,
 }
 
 /// The record of a step that was taken. The opening is not a step; see [`Root::opened`].

@@ -71,7 +71,7 @@ pub enum Command {
     /// Replaces one module's data kinds. Other modules' kinds are unchanged.
     LoadKinds(Arc<KindsModule>),
     /// Replaces the region's rules for quality ratings.
-    LoadMarks(Arc<crate::mark::Rules>),
+    LoadMarks(Arc<crate::rating::Rules>),
 }
 
 // Loads count as new work: they may be megabytes, and can wait.
@@ -131,7 +131,7 @@ pub enum Part {
     /// A module's data kinds, named `kinds:<module>`.
     Kinds(Arc<KindsModule>),
     /// The rules for quality ratings, named `marks:`.
-    Marks(Arc<crate::mark::Rules>),
+    Marks(Arc<crate::rating::Rules>),
 }
 
 impl Part {
@@ -164,7 +164,7 @@ pub struct Catalogue {
     registers: BTreeMap<String, Arc<Definition>>,
     notices: Option<Arc<Rules>>,
     kinds: BTreeMap<String, Arc<KindsModule>>,
-    marks: Option<Arc<crate::mark::Rules>>,
+    marks: Option<Arc<crate::rating::Rules>>,
 }
 
 impl Catalogue {
@@ -275,7 +275,7 @@ impl Catalogue {
 
     /// Returns the rules for quality ratings. Without them, every accepted case may be rated and ratings do
     /// not leave the region.
-    pub fn mark_rules(&self) -> Option<&crate::mark::Rules> {
+    pub fn mark_rules(&self) -> Option<&crate::rating::Rules> {
         self.marks.as_deref()
     }
 

@@ -7,7 +7,7 @@
 //! - `turn`: the builder of a decision. `work`: connectors' calls. `requests`: messages from other entities.
 //! - `letters`: inbound messages. `steer`: operator commands and the timer. `policy`: rate limit, back-off
 //!   and circuit breaker.
-//! - [`notes`], `later`: external systems that answer asynchronously.
+//! - [`notes`], `deferred`: external systems that answer asynchronously.
 //!
 //! Invariants:
 //!
@@ -21,15 +21,15 @@
 //! - The only timer is due no later than the first expiry of a message or the first removal of an inbound
 //!   message.
 
+mod control;
+mod deferred;
 pub mod files;
+mod inbound;
 mod index;
-mod later;
-mod letters;
 pub mod notes;
 mod policy;
 mod requests;
 pub mod settings;
-mod steer;
 mod turn;
 pub mod types;
 mod work;

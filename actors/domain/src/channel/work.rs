@@ -18,7 +18,7 @@ use crate::{
         TEXT_MAX, within,
     },
     message::Message,
-    planted::{self, Fault},
+    mutants::{self, Fault},
     refusal::{
         BODY_TOO_LARGE, CALL_TOO_LARGE, CHANNEL_FOREIGN, DELIVERY_LOST, FIELD_INVALID, LEASE_FOREIGN,
         LEASES_STALE, MESSAGE_UNKNOWN, PROGRESS_LIMIT, SUBREQUEST_IMPOSSIBLE, refuse,
@@ -90,7 +90,7 @@ impl Channel {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let own = context.fence.term;
-        if term != own && !planted::is(Fault::HeedFormerClock) {
+        if term != own && !mutants::is(Fault::HeedFormerClock) {
             let stale = refuse(LEASES_STALE).with("term", term.to_string());
             return Err(stale.with("expected", own.to_string()));
         }
@@ -208,7 +208,7 @@ impl Turn<'_> {
         let message = self.by_id(id).ok_or_else(|| refuse(MESSAGE_UNKNOWN).with("message", id))?;
         let connector = match &message.state {
             MessageState::Out { token: own, connector, .. }
-                if own == token || planted::is(Fault::AcceptOldToken) =>
+                if own == token || mutants::is(Fault::AcceptOldToken) =>
             {
                 connector
             }

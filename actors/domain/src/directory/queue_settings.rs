@@ -7,7 +7,7 @@
 use super::types::{PER_OFFICE_MAX, SpecialDay};
 use crate::{
     entity::Refusal,
-    queue::{Purpose, outside::SYSTEM_MAX},
+    queue::{Purpose, external::SYSTEM_MAX},
     refusal::{FIELD_INVALID, refuse},
     time::MINUTE_MS,
     validators::{expect_code, expect_len, expect_one_letter},

@@ -8,7 +8,7 @@
 //! - A draft has at most one text.
 //! - The text is deleted after [`KEPT_DAYS`] without a change.
 
-mod retell;
+mod replay;
 
 use crate::{
     access,
@@ -20,7 +20,7 @@ use crate::{
     exchange::{BODY_BYTES_MAX, BodyRef, Content, sha256},
     level,
     message::Message,
-    outpost::{Footing, Retelling, Told},
+    office_sync::{Footing, Retelling, Told},
     refusal::{BODY_TOO_LARGE, DRAFT_CHANGED, MESSAGE_UNEXPECTED, TIMER_UNKNOWN, refuse},
     time::DAY_MS,
 };

@@ -7,7 +7,9 @@ use super::{
     gather::{Gathering, Journal, case_events, steps},
 };
 use crate::{
-    case::{self, AskingState, ExchangeState, Opening, State, Step, StepKind, StepRecord, ways::Means},
+    case::{
+        self, AskingState, ExchangeState, Opening, State, Step, StepKind, StepRecord, correspondence::Means,
+    },
     exchange::{Content, sha256},
     queue::{self, Move, Moved, TicketRef, TicketState},
     registry::AnyEvent,

@@ -7,9 +7,9 @@
 //! place.
 
 use super::{
-    Due, Event, Hindrance, Purpose, Queue, Reply, TicketRef, day,
-    draft::{At, Draft},
-    restored,
+    Due, Event, Hindrance, Purpose, Queue, Reply, TicketRef,
+    builder::{At, Draft},
+    day, restored,
     tickets::Visitor,
 };
 use crate::{

@@ -3,7 +3,7 @@
 
 use super::{
     Event, Queue, Reply, TicketRef,
-    draft::At,
+    builder::At,
     statistics::{self, Consulted},
     types::NOTE_MAX,
 };

@@ -7,8 +7,8 @@
 
 use super::{
     Due, Event, Move, Queue, Reply, SWEEP_TICKETS_MAX, Ticket, TicketRef, TicketState,
-    draft::{At, Draft},
-    outside,
+    builder::{At, Draft},
+    external,
     statistics::{DAYS_KEPT, MONTHS_KEPT},
     types::Closing,
 };
@@ -167,7 +167,7 @@ impl Queue {
     /// yesterday. Yesterday's events may still be resent.
     fn parts_of_the_past(&self, at: &At<'_>) -> Vec<String> {
         let bookings = self.bookings.keys().take_while(|booking| booking.day < at.day);
-        let yesterday = outside::seen_of(plus_days(at.day, -1));
+        let yesterday = external::seen_of(plus_days(at.day, -1));
         let seen = self.seen.keys().take_while(|name| **name < yesterday);
         let ends = self.ends.values().take_while(|end| end.day < at.day);
         bookings

@@ -5,7 +5,7 @@
 //! calendar, catalogue or directory, and disappear when it is reverted. The booking remains, and a visitor
 //! who arrives still gets a ticket ([`Queue::check_in`](super::Queue)).
 
-use super::{Booking, BookingState, Purpose, Queue, draft::At};
+use super::{Booking, BookingState, Purpose, Queue, builder::At};
 use crate::{directory::Opening, entity::Context};
 use jiff::civil::Date;
 

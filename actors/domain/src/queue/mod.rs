@@ -1,7 +1,7 @@
 //! The electronic queue of an office (R-Q1 … R-Q13, R-R1, R-C13). Each office has an entity `queue/<office
 //! code>`. `docs/administrator/queue.md` describes its behaviour and limits.
 //!
-//! - [`types`]: commands, events and state. [`v1`]: the legacy ticket format. `draft`: the builder of a
+//! - [`types`]: commands, events and state. [`v1`]: the legacy ticket format. `builder`: the builder of a
 //!   decision.
 //! - `tickets`: issuing and moving tickets. `order`: who is called next. `windows`: windows, workstations and
 //!   automatic calls.
@@ -26,22 +26,22 @@
 //!   to clean up.
 //! - Board sequences have no gaps, except for one at each restore.
 
-mod alone;
 pub mod board;
 pub mod bookings;
+mod builder;
 pub mod consultations;
 mod day;
-mod draft;
+pub mod external;
 pub mod hindrances;
 pub mod numbers;
 pub mod officers;
+mod offline;
 mod order;
-pub mod outside;
+mod replay;
 mod restored;
-mod retell;
-mod share;
 pub mod spoken;
 pub mod statistics;
+mod subset;
 mod tickets;
 pub mod types;
 pub mod v1;
@@ -51,12 +51,12 @@ pub use board::{BOARD_TAIL, BoardEntry, BoardNews, BoardState};
 pub use bookings::{BOOKINGS_MAX, Booking, BookingRef, BookingState};
 pub use consultations::{CONSULTATIONS_PER_DAY_MAX, Consultation};
 pub use day::DayEnd;
+pub use external::{OUTSIDE_EVENTS_PER_DAY_MAX, OutsideEvent, OutsideHappened, OutsideName, Seen};
 pub use hindrances::Hindrance;
 pub use numbers::Numbers;
 pub use officers::{WORK_MAX, Work};
-pub use outside::{OUTSIDE_EVENTS_PER_DAY_MAX, OutsideEvent, OutsideHappened, OutsideName, Seen};
-pub use share::Share;
 pub use statistics::{Consulted, Counted, Ending, Spread, Statistics, Tally};
+pub use subset::Share;
 pub use types::{
     CALLS_MAX, CASES_PER_TICKET_MAX, Closing, Command, Destination, Event, Move, Moved, Part, Purpose,
     REDIRECTS_MAX, Reply, Root, SWEEP_TICKETS_MAX, TICKETS_PER_LETTER_MAX, Ticket, TicketRef, TicketState,
@@ -70,7 +70,7 @@ use crate::{
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     level,
     message::Message,
-    outpost::{Retelling, Told},
+    office_sync::{Retelling, Told},
     refusal::{OUTSIDE_FOREIGN, refuse},
 };
 use jiff::civil::Date;

@@ -7,7 +7,7 @@
 //!   assigned.
 //! - While cases are waiting, a block has been requested.
 
-use super::{Event, Queue, Reply, draft::Draft};
+use super::{Event, Queue, Reply, builder::Draft};
 use crate::{
     directory,
     entity::{Decision, EntityRef, Kind, Refusal, Send},

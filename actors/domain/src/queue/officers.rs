@@ -7,7 +7,7 @@
 
 use super::{
     CASES_PER_TICKET_MAX, DeskState, Event, Move, Queue, Reply, TicketState,
-    draft::{At, Draft},
+    builder::{At, Draft},
     tickets::wrong_state,
 };
 use crate::{

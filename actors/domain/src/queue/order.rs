@@ -11,7 +11,7 @@
 //! Tickets wait in lanes, one per combination of bound window and group. A call examines only the first
 //! ticket of each lane, so its cost depends on the number of lanes, not of visitors.
 
-use super::{Queue, Ticket, TicketRef, draft::At};
+use super::{Queue, Ticket, TicketRef, builder::At};
 use crate::directory::Window;
 use jiff::civil::Date;
 

@@ -15,7 +15,7 @@
 
 use super::{
     Queue, TICKETS_PER_LETTER_MAX, TicketRef,
-    draft::At,
+    builder::At,
     types::{Root, Ticket},
 };
 use crate::{

@@ -4,18 +4,17 @@ use super::{
     CALLS_MAX, Command, Destination, Move, Purpose, Queue, REDIRECTS_MAX, Reply, Ticket, TicketRef,
     TicketState, VisitOutcome,
     bookings::BookingRef,
+    builder::{At, Draft},
     consultations::Told,
     day,
-    draft::{At, Draft},
-    order,
-    outside::OutsideName,
-    restored,
+    external::OutsideName,
+    order, restored,
     types::{Closing, NOTE_MAX},
 };
 use crate::{
     entity::{Context, Decision, Refusal},
     level,
-    planted::{self, Fault},
+    mutants::{self, Fault},
     refusal::{
         CALLS_TOO_FEW, CATEGORY_UNKNOWN, FIELD_INVALID, KIOSK_REPEATS, QUEUE_EMPTY, SERVICE_INACTIVE,
         SERVICE_UNKNOWN, TICKET_BOUND, TICKET_LIMIT, TICKET_STATE, TICKET_UNKNOWN, WINDOW_OTHER, refuse,
@@ -128,7 +127,7 @@ impl Queue {
         let weight = weight.max(visitor.weight);
         let name = restored::name(group, self.next_number(group, at)?, at);
         let priority = weight > 0;
-        let rank_ms = if priority && planted::is(Fault::CallUnbounded) {
+        let rank_ms = if priority && mutants::is(Fault::CallUnbounded) {
             i64::MIN
         } else {
             visitor.wait_from_ms - at.settings.head_start_ms(weight)
@@ -358,7 +357,7 @@ impl Queue {
         ticket.calls = 0;
         ticket.state = TicketState::PutOff { until_ms };
         let mut draft = self.draft(at);
-        if !planted::is(Fault::LoseDeferredTimer) {
+        if !mutants::is(Fault::LoseDeferredTimer) {
             draft.due(until_ms);
         }
         let ticket = draft.moved(ticket, Move::PutOff, window);

@@ -7,7 +7,7 @@
 
 use super::{
     Due, Event, Move, Moved, Queue, Reply, TicketState,
-    draft::{At, Draft},
+    builder::{At, Draft},
 };
 use crate::{
     directory::Window,

@@ -7,7 +7,7 @@ use crate::entities::{
 use okno_domain::{
     case::{
         self, Opening, State, Step,
-        ways::{Means, Way},
+        correspondence::{Means, Way},
     },
     complaint::{self, Complaint, Ground, Lodged, Outcome},
     directory,

@@ -8,9 +8,9 @@
 //! - A body is written once, under a new number, and matches the references to it.
 //! - Retrying a decision gives the same decision.
 
-mod alone;
+mod offline;
 
-pub use alone::Apart;
+pub use offline::Apart;
 
 use okno_domain::{
     account::Account,
@@ -179,7 +179,7 @@ pub struct World {
     /// Every commit with its time, if the test enables this. An entry's index is its position, from 1.
     pub journal: Option<Vec<(i64, EntityRef, Vec<AnyEvent>)>>,
     /// The offline journal, if this world is an office's replica.
-    alone: Option<Vec<okno_domain::outpost::Entry>>,
+    alone: Option<Vec<okno_domain::office_sync::Entry>>,
 }
 
 impl World {

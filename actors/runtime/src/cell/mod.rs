@@ -12,7 +12,7 @@
 //!   proposed.
 
 mod propose;
-mod retell;
+mod replay;
 
 pub use propose::principal_text;
 
@@ -20,7 +20,7 @@ use crate::{
     call::{self, Cause},
     codec::{self, What},
     depth::Depths,
-    end::End,
+    fatal::End,
     work::{CallWork, Work},
     world::Worlds,
 };
@@ -303,8 +303,8 @@ impl<E: Registered> Cell<E> {
 /// Passes the active mutant on to the domain crate, which does not depend on storage.
 #[cfg(feature = "mutants")]
 fn carry_over_planted() {
-    use okno_domain::planted::{Fault, choose};
-    use okno_storage::planted::{self, Mutant};
+    use okno_domain::mutants::{Fault, choose};
+    use okno_storage::mutants::{self, Mutant};
     const OF_THE_DOMAIN: [(Mutant, Fault); 7] = [
         (Mutant::AcceptOldToken, Fault::AcceptOldToken),
         (Mutant::LoseDeferredTimer, Fault::LoseDeferredTimer),
@@ -314,7 +314,7 @@ fn carry_over_planted() {
         (Mutant::ReuniteUnsettled, Fault::ReuniteUnsettled),
         (Mutant::HeedGivenUp, Fault::HeedGivenUp),
     ];
-    choose(OF_THE_DOMAIN.iter().find(|(mutant, _)| planted::is(*mutant)).map(|(_, fault)| *fault));
+    choose(OF_THE_DOMAIN.iter().find(|(mutant, _)| mutants::is(*mutant)).map(|(_, fault)| *fault));
 }
 
 impl<E: Registered> AnyCell for Cell<E> {

@@ -4,19 +4,19 @@
 //! - [`leases`]: lease timeouts (pure).
 //! - [`presence`]: attached connectors (pure).
 //! - [`wire`]: requests between nodes.
-//! - [`keeper`]: the background task that drives these.
+//! - [`tracker`]: the background task that drives these.
 //! - [`reads`]: channel reads that do not load the backlog.
 //!
 //! Dispatching a message is a commit; only the lease timeout lives in memory. Leases follow applied commits,
 //! so every delivery gets one however it started, and loses it however it ended.
 
-pub mod keeper;
 pub mod leases;
 pub mod presence;
 pub mod reads;
+pub mod tracker;
 pub mod wire;
 
-pub use keeper::{Keeper, KeeperFigures};
 pub use presence::{Session, SessionName};
 pub use reads::{ChannelHead, Worth};
+pub use tracker::{Keeper, KeeperFigures};
 pub use wire::{Ask, Delivered, LeaderAnswer};

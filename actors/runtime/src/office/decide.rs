@@ -11,10 +11,10 @@ use super::{
     disk::{self, Beside, JOURNAL, Phase},
 };
 use crate::{
+    attempts,
     call::{self, Answer, Call, CallResult, Cause},
     cell::{AnyCell, Cell, CellInput, CellOutput},
     codec::{self, What},
-    course,
     load::{cell_of, unreadable},
     shard::request_time_ms,
     sys,
@@ -29,7 +29,7 @@ use okno_domain::{
     file::File,
     message::Message as DomainMessage,
     number::CaseNumber,
-    outpost::{Deed, Done, ENTRY_BYTES_MAX, Entry, Far, Request},
+    office_sync::{Deed, Done, ENTRY_BYTES_MAX, Entry, Far, Request},
     queue::Queue,
     refusal::{LINE_NEEDED, WORK_LIMIT, refuse},
     registry::{AnyCommand, Registered},
@@ -41,7 +41,7 @@ use okno_storage::{
     error::StorageError,
     keys,
     log::{EntryKind, LogEntry},
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
 };
 use std::sync::Arc;
 
@@ -67,7 +67,7 @@ impl Office {
         let kind = call.target.kind;
         let answer = self.answer(call, now)?;
         self.publish()?;
-        Ok(course::result(kind, answer))
+        Ok(attempts::result(kind, answer))
     }
 
     fn answer(&mut self, call: Call, now: Now) -> Result<Answer, StorageError> {
@@ -76,7 +76,7 @@ impl Office {
         }
         let origin = Origin { principal: call.principal, workstation: call.workstation };
         let named = (call.request_id, call.hash);
-        let work = match course::call_work(origin, named, &call.target, call.command, u64::MAX) {
+        let work = match attempts::call_work(origin, named, &call.target, call.command, u64::MAX) {
             Ok(work) => work,
             Err(refusal) => return Ok(Answer::Refused(*refusal)),
         };
@@ -409,7 +409,7 @@ impl Office {
 
     /// Syncs the applied commits to disk and then notifies watchers.
     fn publish(&mut self) -> Result<(), StorageError> {
-        if !self.unpublished.is_empty() && !planted::is(Mutant::SkipOfficeFsync) {
+        if !self.unpublished.is_empty() && !mutants::is(Mutant::SkipOfficeFsync) {
             self.save(Batch::default(), Sync::Yes)?;
         }
         for slice in self.unpublished.drain(..) {

@@ -13,7 +13,7 @@ use super::wire::{self, Place};
 use crate::codec::CodecError;
 use bincode::Options;
 use bytes::Bytes;
-use okno_domain::outpost::Block;
+use okno_domain::office_sync::Block;
 use okno_storage::{
     engine::{Batch, BatchOp, Cf, Engine, Read, Sync, Visit},
     error::StorageError,

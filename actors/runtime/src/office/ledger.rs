@@ -8,7 +8,7 @@
 
 use super::LEASE_MS;
 use crate::attendance::LOOK_WITHIN_MS;
-use okno_domain::outpost::{Command, Keeping, Outpost};
+use okno_domain::office_sync::{Command, Keeping, Outpost};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -86,7 +86,7 @@ mod tests {
     use super::*;
     use okno_domain::{
         entity::Entity,
-        outpost::{Machine, Part, Root, Stage},
+        office_sync::{Machine, Part, Root, Stage},
     };
 
     fn outpost(knows: u32, reunions: u64, keeping: Keeping) -> Outpost {

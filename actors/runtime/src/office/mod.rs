@@ -2,9 +2,9 @@
 //! the office's state and decides commands locally while the link to the cluster is down. Both `okno-office`
 //! and the simulator run it.
 //!
-//! - `wire`: the sync protocol. `share`: its cluster side. `ledger`: the leader's office leases. `outposts`:
+//! - `wire`: the sync protocol. `share`: its cluster side. `ledger`: the leader's office leases. `office_sync`:
 //!   a node's reads of the sync state.
-//! - `line`: the link's lease, the next request, and call routing. `copy`: the office's replica.
+//! - `line`: the link's lease, the next request, and call routing. `replica`: the office's replica.
 //! - `decide`: offline decisions and the journal. `disk`: the stored data.
 //!
 //! Invariants:
@@ -16,18 +16,18 @@
 //! - A case number is issued only once: each generation has its own blocks, and the position in them only
 //!   advances.
 
-mod copy;
 mod decide;
 mod disk;
 mod ledger;
-mod line;
-mod outposts;
+mod link;
+mod office_sync;
+mod replica;
 mod share;
 mod wire;
 
 pub use disk::Notes;
 pub use ledger::{Heard, Ledger};
-pub use line::{LEASE_MS, PULL_WAIT_MS, Route, SILENT_MS, Status};
+pub use link::{LEASE_MS, PULL_WAIT_MS, Route, SILENT_MS, Status};
 pub use share::{CLOSED, Owners, Source};
 pub use wire::{Ask, Asked, Filling, Frame, Place, SAID_BYTES_MAX, Said, Standing};
 
@@ -39,14 +39,14 @@ use crate::{
 use disk::{Phase, Recorder, Saved};
 use okno_domain::{
     entity::{Kind, Principal},
-    outpost::Pass,
+    office_sync::Pass,
     queue::Queue,
 };
 use okno_storage::{
     commit::Message,
     engine::{Batch, Cf, Engine, Sync},
     error::StorageError,
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
     state::{AppliedSlice, Genesis, StateReader, StateStore},
 };
 use std::{
@@ -81,7 +81,7 @@ pub struct Office {
     recorder: Arc<Recorder>,
     state: StateStore,
     saved: Saved,
-    line: line::Line,
+    line: link::Line,
     env: CellEnv,
     /// The cluster's generation, used in offline decisions.
     generation: Arc<AtomicU64>,
@@ -109,7 +109,7 @@ impl Office {
             // None of the fetched data was stored.
             saved.place = None;
         }
-        if planted::is(Mutant::ForgetNumberPlace) {
+        if mutants::is(Mutant::ForgetNumberPlace) {
             saved.number = (0, 0);
         }
         let recorder = Arc::new(Recorder { inner: Arc::clone(&engine), beside: Default::default() });
@@ -133,7 +133,7 @@ impl Office {
             world_at: 0,
             state,
             saved,
-            line: line::Line::new(now),
+            line: link::Line::new(now),
             env,
             generation,
             queue: None,

@@ -22,14 +22,14 @@ use okno_domain::{
     entity::{Entity, EntityRef, Kind},
     exchange::{BodyRef, Content, sha256},
     form,
-    outpost::{Outpost, Verdict, has_account},
+    office_sync::{Outpost, Verdict, has_account},
     rows::{self, Table},
     with_kind,
 };
 use okno_storage::{
     commit::{EntityKey, Record, RequestKey},
     error::StorageError,
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
     state::{JournalEntry, StateView},
 };
 use parking_lot::Mutex;
@@ -304,7 +304,7 @@ impl Source<'_> {
     }
 
     fn take_request(&self, row: &JournalEntry, kind: Kind, making: &mut Making) -> Result<(), StorageError> {
-        let travels = super::DECIDED.contains(&kind) && !planted::is(Mutant::FrameWithoutRequests);
+        let travels = super::DECIDED.contains(&kind) && !mutants::is(Mutant::FrameWithoutRequests);
         if let Some(id) = row.request.filter(|_| travels) {
             let key = RequestKey { id, principal: row.principal.clone() };
             if let Some(known) = self.view().request(&key)? {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use flate2::{Compression, read::DeflateDecoder, write::DeflateEncoder};
 use okno_domain::{
     exchange::Content,
-    outpost::{Block, Command, Keeping, Pass, Telling, Verdict},
+    office_sync::{Block, Command, Keeping, Pass, Telling, Verdict},
 };
 use okno_storage::commit::{COMMIT_BYTES_MAX, EntityKey, Record, RequestKey};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};

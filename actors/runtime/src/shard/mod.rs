@@ -21,8 +21,8 @@
 //!   "refusals are reads").
 //! - Every caller gets exactly one response. Concurrent callers of the same request share one unit of work.
 
-mod answers;
-pub use answers::{REQUEST_ID_EXPIRED, check_request_id, request_time_ms};
+mod calls;
+pub use calls::{REQUEST_ID_EXPIRED, check_request_id, request_time_ms};
 mod lifecycle;
 mod turn;
 pub use turn::{Host, turn};
@@ -30,7 +30,7 @@ pub use turn::{Host, turn};
 use crate::{
     call::{Answer, Cause},
     cell::{CellInput, CellOutput},
-    end::End,
+    fatal::End,
     intake::Intake,
     settings::ActorsSection,
     work::Work,

@@ -5,7 +5,7 @@ use crate::{
     call::Answer,
     courier::{Courier, CourierFigures, Effect, Event},
     depth::Depths,
-    end::End,
+    fatal::End,
     runtime::{Feed, Own},
     shard::Input,
 };

@@ -8,7 +8,7 @@ use super::{
 use crate::{
     call::Answer,
     cell::CellEnv,
-    end::End,
+    fatal::End,
     load::{CellFactory, Loaded},
     runtime::Fatal,
     shard::{self, Effect, Host, Input, LoadedAs, Shard, ShardEnv, ShardFigures, ShardSettings},

@@ -1,7 +1,7 @@
 //! One-for-one supervision of tasks. A task that panics is restarted with exponential backoff. If it keeps
 //! panicking, the process exits and systemd restarts it.
 
-use crate::{cell::panic_text, end::End, runtime::Fatal};
+use crate::{cell::panic_text, fatal::End, runtime::Fatal};
 use futures::FutureExt;
 use std::{
     future::Future,

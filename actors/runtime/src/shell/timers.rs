@@ -3,7 +3,7 @@
 use super::{Clock, inbox::Inboxes, next_event};
 use crate::{
     call::Answer,
-    end::End,
+    fatal::End,
     runtime::{Feed, Own},
     shard::Input,
     sys,

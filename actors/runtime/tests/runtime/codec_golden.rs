@@ -459,8 +459,8 @@ fn every_record_is_as_it_always_was() {
             }
             if level >= okno_domain::level::STATE {
                 crate::signature_samples::records().into_iter().for_each(|record| written.add(record));
-                crate::later_samples::records().into_iter().for_each(|record| written.add(record));
-                crate::mark_samples::all(level).into_iter().for_each(|record| written.add(record));
+                crate::async_reply_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::rating_samples::all(level).into_iter().for_each(|record| written.add(record));
                 crate::feed_samples::all(level).into_iter().for_each(|record| written.add(record));
                 crate::reporting_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::kinds_samples::add(&mut written);

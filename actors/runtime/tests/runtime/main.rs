@@ -2,10 +2,11 @@
 //! tests of the whole runtime on the real apply step and a single-node log.
 
 mod allocations;
+mod async_reply_samples;
 mod bench;
 mod case_lists;
 mod cell_scripts;
-mod channel_keeper;
+mod channel_leases;
 mod channel_samples;
 mod codec_golden;
 mod courier_core;
@@ -17,13 +18,12 @@ mod fold;
 mod form_samples;
 mod forwarding;
 mod kinds_samples;
-mod later_samples;
-mod mark_samples;
 mod node;
 mod notice_samples;
 mod office;
 mod office_samples;
 mod probe;
+mod rating_samples;
 mod register_samples;
 mod reporting_samples;
 mod scan_samples;

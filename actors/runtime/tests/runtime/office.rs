@@ -7,7 +7,7 @@ use okno_domain::{
     entity::{EntityRef, Kind, Principal},
     exchange::Content,
     ids,
-    outpost::{self, Keeping, Outpost, Pass, Verdict},
+    office_sync::{self, Keeping, Outpost, Pass, Verdict},
     queue::{self, Purpose, Queue},
     registry::{AnyCommand, AnyReply},
     time::{DAY_MS, HOUR_MS},
@@ -45,7 +45,7 @@ impl Scene {
         settings.generation = Arc::new(|| 1);
         let world = World::with(settings);
         world.furnish().await;
-        let invite = outpost::Command::Invite { code: [1; 32], reserve: 1_000 };
+        let invite = office_sync::Command::Invite { code: [1; 32], reserve: 1_000 };
         world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(invite)).await;
         let pass = Pass { generation: 1, machine: [2; 32], starts: 1, start: Uuid::from_u128(1) };
         let disk = MemoryEngine::new();
@@ -258,7 +258,7 @@ async fn after_ten_days_it_decides_nothing_and_still_tells() {
     let mut scene = Scene::new().await;
     scene.cut();
     let case = scene.receive();
-    scene.world.log.pass_ms(outpost::ALONE_MAX_MS + 1);
+    scene.world.log.pass_ms(office_sync::ALONE_MAX_MS + 1);
     assert_eq!(scene.office.route(scene.now()), Route::TooLong);
     let call = scene.world.call_as(&anna(), &case, document("поздно"));
     assert!(matches!(scene.office.call(call, scene.now()), Ok(CallResult::NotApplied { .. })));
@@ -273,13 +273,13 @@ async fn a_machine_that_was_given_up_tells_only_when_it_is_admitted() {
     scene.cut();
     let case = scene.receive();
     let number = scene.in_office(&case).head().number;
-    scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(outpost::Command::GiveUp)).await;
+    scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(office_sync::Command::GiveUp)).await;
     scene.talk_until(|office, now| office.route(now) == Route::Fenced).await;
     scene.restart();
     assert_eq!(scene.office.route(scene.now()), Route::Fenced, "also without its line");
     assert!(scene.in_cluster(&case).head().opened.is_none());
 
-    let admit = outpost::Command::Admit { generation: 1 };
+    let admit = office_sync::Command::Admit { generation: 1 };
     scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(admit)).await;
     scene.talk_until(|office, now| office.status(now).is_ok_and(|it| it.untold == 0)).await;
     eventually("the case is accepted", || scene.in_cluster(&case).head().shown_number()).await;
@@ -313,11 +313,11 @@ async fn tickets_and_bookings_of_a_machine_that_was_given_up_stay_true() {
     let on_paper: Vec<_> = applied::<Queue>(&scene.office.reader(), OFFICE).bookings().cloned().collect();
 
     let node = Principal { kind: "node".into(), id: "1".into() };
-    let lapse = outpost::Command::Lapse { generation: 1, reunions: 0, since_ms: scene.now().wall_ms };
+    let lapse = office_sync::Command::Lapse { generation: 1, reunions: 0, since_ms: scene.now().wall_ms };
     for (by, command) in [
         (node, lapse),
-        (admin(), outpost::Command::GiveUp),
-        (admin(), outpost::Command::Admit { generation: 1 }),
+        (admin(), office_sync::Command::GiveUp),
+        (admin(), office_sync::Command::Admit { generation: 1 }),
     ] {
         scene.world.done(&by, &of(Kind::Outpost), AnyCommand::Outpost(command)).await;
     }
@@ -356,7 +356,7 @@ async fn a_number_that_an_old_image_gives_again_is_not_taken() {
     let number = scene.in_cluster(&first).head().shown_number();
     assert_eq!(scene.in_office(&second).head().shown_number(), number);
 
-    for command in [outpost::Command::GiveUp, outpost::Command::Admit { generation: 1 }] {
+    for command in [office_sync::Command::GiveUp, office_sync::Command::Admit { generation: 1 }] {
         scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(command)).await;
     }
     scene.talk_until(|office, now| office.status(now).is_ok_and(|it| it.untold == 0)).await;
@@ -364,7 +364,7 @@ async fn a_number_that_an_old_image_gives_again_is_not_taken() {
     assert_ne!(Some(other), number);
     let why =
         eventually("a task", || scene.outpost().tasks().next().map(|task| task.finding.doubt.why)).await;
-    assert_eq!(why, outpost::Why::NameTwice);
+    assert_eq!(why, office_sync::Why::NameTwice);
     scene.world.stop().await;
 }
 

@@ -15,7 +15,7 @@ use okno_domain::{
     exchange::{BodyRef, Content},
     level::OFFICES,
     message::Message,
-    outpost::{
+    office_sync::{
         self, Block, Deed, Done, Doubt, Entry, Far, Finding, Footing, Keeping, Machine, Request, Stage, Task,
         Why,
     },
@@ -130,7 +130,7 @@ pub fn records() -> Vec<Record> {
         })
     });
     let roots = [Keeping::Cluster, Keeping::Office, Keeping::Settling, Keeping::Returning].map(|keeping| {
-        outpost::Root {
+        office_sync::Root {
             generation: 2,
             keeping,
             alone_ms: START_MS,
@@ -148,13 +148,13 @@ pub fn records() -> Vec<Record> {
     let messages = messages.chain(findings.into_iter().map(Some).chain([None]).map(Message::Retold));
     let messages = messages.chain([Message::Alone(true), Message::AloneNoted(false), Message::HallLost]);
     let events = [
-        outpost::Event::TaskOpened(Arc::clone(&task)),
-        outpost::Event::MachineChanged(Arc::clone(&machines[1])),
-        outpost::Event::TaskClosed { number: 2, note: "позвонили".into() },
-        outpost::Event::Stands(Arc::new(roots[1].clone())),
+        office_sync::Event::TaskOpened(Arc::clone(&task)),
+        office_sync::Event::MachineChanged(Arc::clone(&machines[1])),
+        office_sync::Event::TaskClosed { number: 2, note: "позвонили".into() },
+        office_sync::Event::Stands(Arc::new(roots[1].clone())),
     ];
-    let parts = machines.into_iter().map(outpost::Part::Machine).chain([outpost::Part::Task(task)]);
-    let replies = [outpost::Reply::None, outpost::Reply::Generation(2)];
+    let parts = machines.into_iter().map(office_sync::Part::Machine).chain([office_sync::Part::Task(task)]);
+    let replies = [office_sync::Reply::None, office_sync::Reply::Generation(2)];
     let of_queues = [queue::Event::Alone(true), queue::Event::HallLost(ticket().day)];
     let root = queue::Root { alone: true, hall_lost: Some(ticket().day), ..queue::Root::default() };
     messages

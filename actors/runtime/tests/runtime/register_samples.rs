@@ -4,7 +4,7 @@
 use okno_domain::{
     case::{
         self,
-        ways::{Means, Way, Ways},
+        correspondence::{Means, Way, Ways},
     },
     catalogue::{self, Deadline},
     complaint::{self, CaseNamed, Ended, Ground, Lodged, Outcome, Recorded},

@@ -17,10 +17,10 @@ use crate::{
     },
     linear::Model,
 };
-use stand::{ahead, call, changed, receives};
+use status::{ahead, call, changed, receives};
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
-mod stand;
+mod status;
 
 /// The maximum number of tickets per prefix and day.
 const NUMBERS_MAX: u16 = 999;

@@ -1,8 +1,8 @@
 //! Disk faults for drills. [`volume`] gives a node its own ext4 file system, which can lose power, freeze,
-//! fill up or be copied while in use (needs root). [`rot`] corrupts, truncates, removes and restores a
+//! fill up or be copied while in use (needs root). [`corrupt`] corrupts, truncates, removes and restores a
 //! stopped node's files (does not need root).
 
-pub mod rot;
+pub mod corrupt;
 pub mod volume;
 
 use crate::cleanup::{self, Guard};

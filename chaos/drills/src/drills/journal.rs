@@ -1,7 +1,7 @@
 //! A drill in which a stopped node's stored data is tampered with.
 
 use crate::bench::Bench;
-use crate::disk::rot::Copy;
+use crate::disk::corrupt::Copy;
 use crate::drill::Drill;
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::plan::Plan;

@@ -8,23 +8,23 @@ pub mod clients;
 pub mod clock;
 pub mod connector_lies;
 pub mod connectors;
-pub mod copies;
+pub mod corruption;
 pub mod disk_calls;
 pub mod disk_faults;
-pub mod disk_rot;
 pub mod entity;
 pub mod files;
 pub mod input;
 pub mod journal;
 pub mod membership;
 pub mod network;
-pub mod network_lines;
+pub mod network_links;
 pub mod office;
 pub mod overload;
 pub mod power;
 pub mod power_supply;
 pub mod process;
 pub mod resources;
+pub mod snapshots;
 pub mod state;
 pub mod upgrade;
 pub mod workstations;
@@ -42,8 +42,8 @@ pub const ALL: &[Drill] = &[
     membership::MEMBERS_CHANGE,
     membership::DATA_WIPED,
     membership::ONE_SURVIVOR,
-    copies::SNAPSHOT_CUT,
-    copies::SNAPSHOT_DAMAGED,
+    snapshots::SNAPSHOT_CUT,
+    snapshots::SNAPSHOT_DAMAGED,
     clients::WORKSTATION_LOST,
     clients::REPLAYED_IDS,
     workstations::WORKSTATION_KILLED,
@@ -81,11 +81,11 @@ pub const ALL: &[Drill] = &[
     power_supply::UPS_FLAPPING,
     power_supply::UPS_LOW,
     power_supply::UPS_LOST,
-    disk_rot::WAL_ROT,
-    disk_rot::SST_ROT,
-    disk_rot::SCRUB_FINDS,
-    disk_rot::MANIFEST_LOST,
-    disk_rot::WAL_LOST,
+    corruption::WAL_ROT,
+    corruption::SST_ROT,
+    corruption::SCRUB_FINDS,
+    corruption::MANIFEST_LOST,
+    corruption::WAL_LOST,
     disk_faults::DISK_NEARLY_FULL,
     disk_faults::DISK_FULL,
     disk_faults::HUNG_DISK,
@@ -101,11 +101,11 @@ pub const ALL: &[Drill] = &[
     network::ONE_WAY_CUT,
     network::PARTIAL_CUT,
     network::SWIZZLE,
-    network_lines::LOSSY,
-    network_lines::SLOW_LINKS,
-    network_lines::NARROW_LINKS,
-    network_lines::RESETS,
-    network_lines::HALF_OPEN,
+    network_links::LOSSY,
+    network_links::SLOW_LINKS,
+    network_links::NARROW_LINKS,
+    network_links::RESETS,
+    network_links::HALF_OPEN,
 ];
 
 /// Looks up a drill by name.

@@ -4,10 +4,10 @@
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
-use crate::harness::asks::{self, Asked, LIES};
 use crate::harness::desk::Desk;
 use crate::harness::plan::Plan;
 use crate::harness::rig::{ANSWERED_WITHIN, Rig};
+use crate::harness::smev::{self, Asked, LIES};
 use crate::harness::{channel, eventually};
 use okno_checks::invariants::Invariant;
 use rand::seq::SliceRandom;
@@ -64,7 +64,7 @@ async fn settle(bench: &mut Bench, rig: &Rig, officer: &Desk, asked: &[Asked]) {
         let letters = channel::exchanges(officer, &one.case).await.expect("a case is read").letters;
         wrong.extend(letters.iter().map(|letter| format!("{one:?} has a letter: {}", letter.subject)));
     }
-    wrong.extend(asks::parked_wrongly(rig, &bench.cluster().admin()).await);
+    wrong.extend(smev::parked_wrongly(rig, &bench.cluster().admin()).await);
     let taken = rig.counts().await["requests"].clone();
     let held = wrong.is_empty() && taken == asked.len();
     let detail = format!("{} requests, {taken} taken by SMEV; amiss: {wrong:?}", asked.len());
@@ -86,7 +86,7 @@ async fn state_lies(bench: &mut Bench) {
     }
     rig.order(json!({"do": "repeat", "times": REQUESTS})).await;
     for (lie, ..) in lies {
-        asks::order_lie(&rig, lie, "follows").await;
+        smev::order_lie(&rig, lie, "follows").await;
     }
     let half = LIES.len() as u32 / 2;
     ask(&officer, &mut asked, half).await;
@@ -103,7 +103,7 @@ async fn state_lies(bench: &mut Bench) {
     bench.over(killed);
     let admin = bench.cluster().admin();
     for lie in lies {
-        let outcome = asks::refused(&rig, &admin, lie).await;
+        let outcome = smev::refused(&rig, &admin, lie).await;
         bench.injected("lie", 1);
         let detail =
             outcome.as_ref().map_or_else(Clone::clone, |letter| format!("{}: {}", lie.0, letter.reason));

@@ -8,7 +8,6 @@
 //! - Query a node's state through that node's own endpoint.
 //! - A failed expectation panics, which fails a test and is reported by the drill runner.
 
-pub mod asks;
 pub mod channel;
 pub mod cluster;
 pub mod desk;
@@ -23,6 +22,7 @@ pub mod plan;
 pub mod process;
 pub mod queue;
 pub mod rig;
+pub mod smev;
 pub mod station;
 pub mod ups;
 pub mod wire;

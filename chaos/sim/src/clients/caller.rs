@@ -2,8 +2,8 @@
 //! call at a time and retries it according to [`Course`]. Its owner chooses the calls.
 
 use super::{
-    course::{Ask, Attempt, Course, Ended, Endpoints, Next, Patience},
     random::Random,
+    retry_state::{Ask, Attempt, Course, Ended, Endpoints, Next, Patience},
 };
 use crate::port::{Action, AttemptId, CommandRequest, Event, NodeId};
 use okno_checks::history::Outcome;

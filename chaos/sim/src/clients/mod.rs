@@ -12,7 +12,6 @@
 //!   not affect the client.
 
 pub mod caller;
-pub mod course;
 pub mod crowd;
 pub mod desks;
 pub mod exchange;
@@ -20,16 +19,17 @@ pub mod fixtures;
 pub mod hall;
 pub mod places;
 pub mod random;
+pub mod retry_state;
 pub mod translate;
 pub mod workload;
 
 use crate::port::{Action, AttemptId, Clients, CommandRequest, Event, NodeId, Query};
-use course::{Ask, Course, Ended, Endpoints, Next, Patience};
 use okno_checks::history::{
     Call, Entity as Subject, Final, History, Late, Operation, Outcome, Reply, RequestId, Seen,
 };
 use okno_client::{Route, retry::REQUEST_ID_EXPIRED};
 use random::Random;
+use retry_state::{Ask, Course, Ended, Endpoints, Next, Patience};
 use std::collections::{BTreeMap, VecDeque};
 use uuid::Uuid;
 use workload::{Beliefs, Wish, Workload};
@@ -280,7 +280,8 @@ impl Population {
         let attempt = self.next_attempt;
         let Client { course, endpoints, doing, .. } = &mut self.clients[client];
         let Some(course) = course else { return };
-        let Some(course::Attempt { node, number, timeout_ms, until }) = course.attempt(endpoints, now) else {
+        let Some(retry_state::Attempt { node, number, timeout_ms, until }) = course.attempt(endpoints, now)
+        else {
             let outcome = course.outcome();
             return self.over(client, outcome, now, out);
         };

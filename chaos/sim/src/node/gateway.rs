@@ -2,7 +2,7 @@
 //! caller's result come from production code ([`course`]). Two parts are simulated: waiting, which production
 //! does in a future, and the reason codes of failed reads, which production defines in `okno-node`.
 
-use super::{Live, Map, Phase, keepers::Kept, shards::Handle};
+use super::{Live, Map, Phase, leases::Kept, shards::Handle};
 use crate::{
     core::Core,
     office::Told,
@@ -20,9 +20,9 @@ use okno_domain::{
     registry::{AnyCommand, Kind},
 };
 use okno_runtime::{
+    attempts::{self, Course, Step, Way, WireIn},
     call::{Answer, CallResult, Cause},
     codec,
-    course::{self, Course, Step, Way, WireIn},
     shard::Input,
     work::Work,
 };
@@ -155,7 +155,7 @@ impl Live {
         deadline_ms: u64,
     ) {
         let kind = target.kind;
-        let work = match course::call_work(origin, named, target, command, deadline_ms) {
+        let work = match attempts::call_work(origin, named, target, command, deadline_ms) {
             Ok(work) => Arc::new(work),
             Err(refusal) => return self.told(w, from, CallResult::Refused(*refusal)),
         };
@@ -190,7 +190,7 @@ impl Live {
         call.round += 1;
         let (round, attempt, work, left) =
             (call.round, call.course.attempt, Arc::clone(&call.work), call.deadline_ms - now);
-        match course::way(self.role.role, || is_open) {
+        match attempts::way(self.role.role, || is_open) {
             Ok(Way::Here) => {
                 call.at = At::Shard;
                 self.gateway.last = Some(work.entity().clone());
@@ -203,7 +203,7 @@ impl Live {
                 self.input(w, shard, Input::Call { work, attempt, handle });
             }
             Ok(Way::Leader(leader)) => {
-                let payload = match course::encode(&work, self.reader.level(), attempt, left) {
+                let payload = match attempts::encode(&work, self.reader.level(), attempt, left) {
                     Ok(payload) => payload,
                     Err(answer) => return self.call_answered(w, id, round, answer),
                 };
@@ -215,7 +215,7 @@ impl Live {
                     }
                     self.gateway.forwards.insert(forward, id);
                 } else {
-                    self.call_answered(w, id, round, course::forwarded(Err(ForwardError::NotSent)));
+                    self.call_answered(w, id, round, attempts::forwarded(Err(ForwardError::NotSent)));
                 }
             }
             Err(answer) => self.call_answered(w, id, round, answer),
@@ -252,7 +252,7 @@ impl Live {
     /// although their requests may still be in flight.
     pub(super) fn calls_look_again(&mut self, w: &mut Core) {
         let role = self.role.role;
-        self.forwards_end(w, |to| course::another_leads(role, to as u64 + 1));
+        self.forwards_end(w, |to| attempts::another_leads(role, to as u64 + 1));
         let pausing: Vec<(u64, u32)> = self
             .gateway
             .calls
@@ -274,7 +274,7 @@ impl Live {
             At::Shard => Answer::Unknown("DEADLINE".into()),
             At::Forwarded { id: forward, .. } => {
                 self.gateway.forwards.remove(&forward);
-                course::forwarded(Err(ForwardError::Unknown))
+                attempts::forwarded(Err(ForwardError::Unknown))
             }
         };
         let answer = match answer {
@@ -291,7 +291,7 @@ impl Live {
 
     fn ended(&mut self, w: &mut Core, id: u64, answer: Answer) {
         let Some(call) = self.gateway.calls.remove(&id) else { return };
-        let result = course::result(call.kind, answer);
+        let result = attempts::result(call.kind, answer);
         self.told(w, call.from, result);
     }
 
@@ -356,7 +356,7 @@ impl Live {
 
     /// Handles the response to a forwarded call.
     pub fn forward_answered(&mut self, w: &mut Core, id: u64, result: Option<&Bytes>) {
-        self.forward_ended(w, id, course::forwarded(result.cloned().ok_or(ForwardError::NotSent)));
+        self.forward_ended(w, id, attempts::forwarded(result.cloned().ok_or(ForwardError::NotSent)));
     }
 
     fn forward_ended(&mut self, w: &mut Core, id: u64, answer: Answer) {
@@ -382,7 +382,7 @@ impl Live {
             })
             .collect();
         for id in lost {
-            self.forward_ended(w, id, course::forwarded(Err(ForwardError::Unknown)));
+            self.forward_ended(w, id, attempts::forwarded(Err(ForwardError::Unknown)));
         }
     }
 

@@ -4,18 +4,18 @@
 //! machines.
 
 mod apply;
-mod copies;
 mod gateway;
-mod keepers;
-mod machine;
+mod host;
+mod leases;
 mod offices;
 mod raft;
 mod shards;
+mod snapshots;
 mod streams;
 mod tasks;
 
 pub use gateway::From;
-pub use machine::{Disk, Machine};
+pub use host::{Disk, Machine};
 pub use shards::Handle;
 
 use crate::{
@@ -24,9 +24,8 @@ use crate::{
     core::{Core, End, Exit},
     queue::{Wakeup, What},
 };
-use copies::Copies;
 use gateway::Gateway;
-use keepers::Keepers;
+use leases::Keepers;
 use okno_cluster::{
     ClusterSettings,
     api::{Role, RoleState},
@@ -62,6 +61,7 @@ use okno_storage::{
     state::{StateReader, StateStore},
 };
 use shards::Host;
+use snapshots::Copies;
 use std::{
     cell::Cell,
     collections::{BTreeMap, VecDeque},
@@ -493,7 +493,7 @@ impl Live {
     pub fn sample(&self, w: &mut Core) {
         use okno_cluster::settings::INBOX_MESSAGES_MAX;
         let (proposals_max, reads_max, calls_max) =
-            (w.tune.in_flight_max.max(crate::tune::TURN_MAX), w.tune.reads_max, w.tune.shard.calls_max);
+            (w.tune.in_flight_max.max(crate::params::TURN_MAX), w.tune.reads_max, w.tune.shard.calls_max);
         w.watch.peak("raft messages waiting", self.raft.mail.messages_waiting(), INBOX_MESSAGES_MAX);
         w.watch.peak("proposals in flight", self.proposals, proposals_max);
         w.watch.peak("proposals in the table", self.table.waiting(), proposals_max);

@@ -2,7 +2,7 @@
 //! [`Mailbox`](okno_cluster::core::mailbox::Mailbox)). Wake-ups, disk latency and the handling of gossip and
 //! hellos are simulated, because links and alarms are.
 
-use super::{DISK_HUNG_US, DISK_SLOW_US, Live, Machine, Phase, TICK_MS, Writing, machine::Disk};
+use super::{DISK_HUNG_US, DISK_SLOW_US, Live, Machine, Phase, TICK_MS, Writing, host::Disk};
 use crate::{
     config::Kind,
     core::{Core, End},

@@ -3,8 +3,8 @@
 //! retried locally. The caller retries with the same request id until it knows the outcome.
 
 use super::{
-    Happening, Offices, judge,
-    line::{COMMAND_WITHIN_MS, Down, Up},
+    Happening, Offices, check,
+    link::{COMMAND_WITHIN_MS, Down, Up},
 };
 use crate::{port::CommandRequest, world::World};
 use okno_checks::office::Leaves;
@@ -191,7 +191,7 @@ impl Offices {
         world.w.trace.mix(request.request_id.as_u64_pair().1 ^ alone.unwrap_or(0));
         world.note(|| format!("p{who} learns of {} from {alone:?}: {result:?}", request.request_id));
         if let Some(result) = &result {
-            judge::answered(&mut world.w, &call, result, alone, machine);
+            check::answered(&mut world.w, &call, result, alone, machine);
         }
         self.learn(world, who, request, result.as_ref());
         let pause_us = self.people.all[who].pause_us;

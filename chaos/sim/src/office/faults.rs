@@ -1,7 +1,7 @@
 //! Faults of an office and its link. A fault is counted when it takes effect, which may be later than its
 //! planned step.
 
-use super::{Happening, Offices, machine::Machine, people, region};
+use super::{Happening, Offices, people, region, server::Machine};
 use crate::{config::Kind, faults::Undo, world::World};
 use okno_domain::{
     entity::Kind as EntityKind,

@@ -6,12 +6,12 @@
 //! `Source`. The tasks that `okno-office` and `okno-node` run around these are simulated.
 
 pub mod calls;
+pub mod check;
 pub mod faults;
-pub mod judge;
-pub mod line;
-pub mod machine;
+pub mod link;
 pub mod people;
 pub mod region;
+pub mod server;
 
 use crate::{
     config::{Config, Kind},
@@ -59,12 +59,12 @@ pub enum Happening {
         machine: Option<usize>,
         node: usize,
         tag: u64,
-        up: line::Up,
+        up: link::Up,
     },
     Down {
         machine: Option<usize>,
         tag: u64,
-        down: line::Down,
+        down: link::Down,
     },
     Fault(faults::Later),
 }
@@ -81,11 +81,11 @@ pub enum Told {
 pub struct Offices {
     rng: ChaCha8Rng,
     /// Every office server created so far. The last one that is not stolen is the current one.
-    machines: Vec<machine::Machine>,
+    machines: Vec<server::Machine>,
     people: people::People,
     /// The requests that nodes are processing, by their tag on the node.
-    jobs: BTreeMap<u64, line::Job>,
-    lease: line::Lease,
+    jobs: BTreeMap<u64, link::Job>,
+    lease: link::Lease,
     /// True once a fault has given the cluster a legitimate reason to fence an office server.
     may_fence: bool,
     /// True once the faults have ended.

@@ -6,9 +6,9 @@
 use super::{
     Happening, Offices,
     calls::Pending,
-    judge::{self, ACCEPTED, OPENED},
-    machine::Machine,
+    check::{self, ACCEPTED, OPENED},
     region::{self, CLERKS, NEIGHBOUR, OFFICE, SERVICES, entity},
+    server::Machine,
 };
 use crate::{clients::fixtures, port::CommandRequest, world::World};
 use okno_checks::office::{Leaves, ended_mark};
@@ -19,7 +19,7 @@ use okno_domain::{
     entity::{EntityRef, Kind, Principal},
     exchange::{Content, sha256},
     ids::case_id,
-    outpost::{self, Outpost, Stage},
+    office_sync::{self, Outpost, Stage},
     queue::{self, BookingRef, Purpose, Queue, TicketState, VisitOutcome},
     registry::{AnyCommand, AnyReply},
     time::{DAY_MS, MINUTE_MS},
@@ -111,10 +111,10 @@ impl People {
 
 /// Returns the command that invites a new office server, starting a new generation.
 pub fn invitation(rng: &mut ChaCha8Rng) -> (EntityRef, AnyCommand) {
-    to_outpost(outpost::Command::Invite { code: rng.r#gen(), reserve: 1 })
+    to_outpost(office_sync::Command::Invite { code: rng.r#gen(), reserve: 1 })
 }
 
-fn to_outpost(command: outpost::Command) -> (EntityRef, AnyCommand) {
+fn to_outpost(command: office_sync::Command) -> (EntityRef, AnyCommand) {
     (entity(Kind::Outpost, OFFICE), AnyCommand::Outpost(command))
 }
 
@@ -137,7 +137,7 @@ fn document(id: &str, mark: String) -> Wish {
 }
 
 fn step(id: &str, step: Step) -> Wish {
-    let mark = judge::step_mark(&step);
+    let mark = check::step_mark(&step);
     of_case(id, case::Command::Advance { step }, mark)
 }
 
@@ -295,7 +295,7 @@ impl Offices {
             }
             TicketState::Called { .. } => plain(queue::Command::Begin { ticket, window }),
             _ => {
-                let mark = ended_mark(&judge::ticket_mark(&ticket));
+                let mark = ended_mark(&check::ticket_mark(&ticket));
                 in_hall(
                     queue::Command::Finish { ticket, window, outcome: VisitOutcome::Served },
                     Leaves::Visit,
@@ -320,7 +320,7 @@ impl Offices {
             person
                 .call
                 .as_ref()
-                .is_some_and(|call| call.request.target.id == id && judge::accepts(&call.request))
+                .is_some_and(|call| call.request.target.id == id && check::accepts(&call.request))
         };
         Some(match state {
             _ if state.takes_documents() && self.rng.gen_bool(0.4) => document(&id, mark),
@@ -357,7 +357,7 @@ impl Offices {
         let replaced = current.is_some_and(|machine| machine.pass.generation == outpost.head().generation);
         let old =
             self.machines.iter().find(waits).filter(|_| replaced && world.w.now >= self.people.admit_us)?;
-        Some(to_outpost(outpost::Command::Admit { generation: old.pass.generation }))
+        Some(to_outpost(office_sync::Command::Admit { generation: old.pass.generation }))
     }
 
     /// Updates the people's knowledge after a call has ended. `result` is `None` if the caller gave up.
@@ -371,7 +371,7 @@ impl Offices {
         let administrator = self.people.all[who].role == Role::Administrator;
         let reply = match (result, &request.command) {
             (Some(CallResult::Done { reply, .. }), _) => reply,
-            (_, AnyCommand::Outpost(outpost::Command::Admit { .. })) => {
+            (_, AnyCommand::Outpost(office_sync::Command::Admit { .. })) => {
                 return drop(self.people.script.pop_front());
             }
             _ => return,
@@ -380,7 +380,7 @@ impl Offices {
             self.people.script.pop_front();
         }
         match (&request.command, reply) {
-            (AnyCommand::Outpost(outpost::Command::Invite { code, .. }), _) => {
+            (AnyCommand::Outpost(office_sync::Command::Invite { code, .. }), _) => {
                 // A server that has not joined yet never will, and stolen servers are switched off.
                 let gone = |machine: &&mut Machine| machine.stolen || machine.invitation.is_some();
                 self.machines.iter_mut().filter(gone).for_each(Machine::switch_off);

@@ -11,7 +11,7 @@ use crate::{
 };
 use okno_storage::{
     log::HardState,
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
 };
 use raft::{
     Ready, StateRole,
@@ -56,7 +56,7 @@ impl Driver {
             self.advance(ready, fx);
             return;
         }
-        if planted::is(Mutant::SendBeforePersist) {
+        if mutants::is(Mutant::SendBeforePersist) {
             fx.messages.append(&mut messages);
             fx.messages.append(&mut after);
         } else if voted || members_change {
@@ -219,7 +219,7 @@ impl Driver {
             StateRole::Leader => Role::Leader {
                 ready: self.founded
                     && (self.leading.is_some_and(|(_, first)| self.applied >= first)
-                        || planted::is(Mutant::ActivateEarly)),
+                        || mutants::is(Mutant::ActivateEarly)),
             },
             StateRole::Follower => Role::Follower { leader: self.leader() },
             StateRole::Candidate | StateRole::PreCandidate => Role::Candidate,

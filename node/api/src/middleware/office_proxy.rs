@@ -20,7 +20,7 @@ use okno_domain::{
     account::account_id,
     directory::Directory,
     entity::RefusalClass,
-    outpost::{Pass, Verdict, has_account},
+    office_sync::{Pass, Verdict, has_account},
     refusal::{OFFICE_MACHINE_FENCED, refuse},
 };
 use okno_infra::{

@@ -2,7 +2,7 @@
 //! its invitation code.
 
 use http::{HeaderMap, HeaderValue};
-use okno_domain::{exchange::sha256, outpost::Pass, typed};
+use okno_domain::{exchange::sha256, office_sync::Pass, typed};
 use okno_proto::metadata;
 
 /// The allowed number of letters and digits in an invitation code. The minimum gives a hundred bits if they

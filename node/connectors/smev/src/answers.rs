@@ -5,7 +5,7 @@ use crate::{
     Connector, Later,
     fault::{Fault, Reaction},
     ids,
-    take::{Came, TEXT_MAX, UNREADABLE, as_signed, content},
+    receive::{Came, TEXT_MAX, UNREADABLE, as_signed, content},
     xml::{self, Wrong},
 };
 use okno_client::{

@@ -6,10 +6,10 @@ use crate::{
     ftp::Session,
     heavy, ids,
     mtom::Parts,
+    receive::Came,
     received::Signed,
     send::Stop,
     settings::Ftp,
-    take::Came,
     xml::{self, Wrong},
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};

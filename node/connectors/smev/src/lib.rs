@@ -8,6 +8,7 @@
 
 mod answers;
 mod attachments;
+mod body;
 pub mod canonical;
 pub mod dsig;
 pub mod envelope;
@@ -15,15 +16,14 @@ pub mod fault;
 mod ftp;
 mod http;
 pub mod ids;
-mod keep;
 pub mod mtom;
 mod poll;
 mod provide;
+mod receive;
 pub mod received;
 mod send;
 pub mod settings;
 mod soap;
-mod take;
 pub mod xml;
 
 use okno_client::{Client, v1};

@@ -7,8 +7,8 @@ use crate::{
     envelope::Response,
     fault::Reaction,
     ids,
+    receive::{Came, LINE_MAX, UNREADABLE, as_signed, content, fingerprint, patiently},
     soap::Receipt,
-    take::{Came, LINE_MAX, UNREADABLE, as_signed, content, fingerprint, patiently},
     xml::{self, Wrong},
 };
 use bytes::Bytes;

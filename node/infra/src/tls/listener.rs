@@ -3,7 +3,7 @@
 
 use super::{
     connection::{ConnectionInfo, TlsIo},
-    presented::noting,
+    rejected::noting,
     side::Side,
 };
 use crate::{identity::Caller, rate_limit::Seldom};

@@ -1,7 +1,7 @@
 //! Loads the certificate files of one side (clients or peers), and validates them together before they are
 //! used.
 
-use super::{TlsSection, presented::Noted};
+use super::{TlsSection, rejected::Noted};
 use okno_pki::{
     ClientVerifier, Purpose, Remark, RevocationList, Role, Trust, Validity, files, pair, provider,
 };

@@ -11,7 +11,7 @@ mod connection;
 mod connector;
 mod listener;
 mod material;
-mod presented;
+mod rejected;
 mod settings;
 mod side;
 #[cfg(test)]

@@ -12,7 +12,7 @@ use crate::{
 };
 use anyhow::{Context as _, Result};
 use okno_api::offline::handle::Shared;
-use okno_domain::outpost::{Pass, Verdict};
+use okno_domain::office_sync::{Pass, Verdict};
 use okno_runtime::office::{Ask, Office, Route, Said};
 use okno_sealed::{Keys, Machine, STORE_NAME, SealedEngine, SealedError, Secret};
 use parking_lot::Mutex;

@@ -7,11 +7,11 @@
 //! - A file stays on disk until the cluster has committed it.
 
 mod methods;
-mod passing;
+mod routing;
 mod security_log;
 mod serve;
 mod upload;
 
 pub use methods::reads_the_world;
-pub use passing::Passage;
+pub use routing::Passage;
 pub use serve::{Parts, Services, not_here};

@@ -13,7 +13,7 @@ use okno_api::{
 use okno_client::Class;
 use okno_domain::{
     file::{FileId, FileRef, Media},
-    outpost::Pass,
+    office_sync::Pass,
 };
 use okno_proto::{
     metadata,

@@ -6,7 +6,7 @@
 //! - `OKNO_NEXT_RELEASE` makes the process act as the next release. It supports one more feature level, and
 //!   at that level writes data that this release cannot read (`okno_storage::level`).
 
-use okno_storage::planted::{self, Mutant};
+use okno_storage::mutants::{self, Mutant};
 use std::process::ExitCode;
 
 #[global_allocator]
@@ -26,7 +26,7 @@ fn main() -> ExitCode {
         return ExitCode::from(USAGE);
     }
     if std::env::var_os(NEXT_RELEASE).is_some_and(|value| !value.is_empty()) {
-        planted::be_next_release();
+        mutants::be_next_release();
     }
     // Install the crypto provider first, because all TLS code uses the process-wide default.
     if rustls::crypto::ring::default_provider().install_default().is_err() {
@@ -42,7 +42,7 @@ fn choose_mutant() -> Result<(), String> {
         Ok(_) | Err(std::env::VarError::NotPresent) => return Ok(()),
         Err(std::env::VarError::NotUnicode(_)) => return Err(format!("{MUTANT} is not text")),
     };
-    let chosen = planted::choose_by_name(&name).map_err(|unknown| {
+    let chosen = mutants::choose_by_name(&name).map_err(|unknown| {
         let known: Vec<_> = Mutant::ALL.iter().map(|mutant| mutant.name()).collect();
         format!("{MUTANT}={unknown} is no planted fault; known are {}", known.join(", "))
     })?;

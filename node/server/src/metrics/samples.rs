@@ -1,6 +1,6 @@
 //! Converts the state of the node's components into Prometheus samples at each scrape.
 
-use super::population::Population;
+use super::row_counts::Population;
 use okno_cluster::{ClusterHandle, NodePhase, api::Role};
 use okno_infra::metrics::Sample;
 use okno_runtime::timers::{LATE_MS, Lateness};

@@ -5,7 +5,7 @@ use super::{
     NodeBackend, NodePhase, Ops, Ordering, Population, Proposer, Role, wiring,
 };
 use crate::{
-    metrics::{channels, population, samples},
+    metrics::{channels, row_counts, samples},
     tasks::backups,
 };
 use okno_domain::command::Class;
@@ -25,11 +25,11 @@ impl Node {
         // A quarantined node has no rows to count.
         if self.home.is_some() {
             let (query, stop) = (backend.query.clone(), self.stop.clone());
-            self.tasks.spawn(population::count(query, "rows", population::look, found.clone(), stop));
+            self.tasks.spawn(row_counts::count(query, "rows", row_counts::look, found.clone(), stop));
             metrics.add_samples(Box::new(move || samples::population(&found.lock())));
             let found: Arc<Mutex<Vec<Sample>>> = Arc::default();
             let (query, stop) = (backend.query.clone(), self.stop.clone());
-            self.tasks.spawn(population::count(query, "channels", channels::look, found.clone(), stop));
+            self.tasks.spawn(row_counts::count(query, "channels", channels::look, found.clone(), stop));
             metrics.add_samples(Box::new(move || found.lock().clone()));
             let traffic = backend.traffic.clone();
             metrics

@@ -7,8 +7,8 @@ use okno_infra::alarms::{Alarms, kinds};
 use okno_ops::backup::{
     BackupError,
     archive::{LogSource, Position},
-    keeper::{self, Figures, Keeper, Sight, Trouble},
     take::{Facts, Source},
+    tasks::{self, Figures, Keeper, Sight, Trouble},
 };
 use okno_storage::{
     error::StorageError, files::Files, identity::IdentityRecord, log::LogEntry, snapshot::RocksHome,
@@ -98,7 +98,7 @@ impl Source for Own {
     }
 }
 
-impl keeper::Node for Own {
+impl tasks::Node for Own {
     fn cluster(&self) -> Uuid {
         self.record.cluster
     }
@@ -148,7 +148,7 @@ impl keeper::Node for Own {
         });
         Facts {
             cluster_name: self.settings.cluster.name.clone(),
-            generation: keeper::Node::generation(self),
+            generation: tasks::Node::generation(self),
             genesis: self.cluster.origin().1,
             node: self.settings.node.id,
             version: env!("CARGO_PKG_VERSION").to_owned(),

@@ -3,7 +3,7 @@
 use okno_api::{backend::Backend, features::offices::convert::numbers, sessions::now_ms};
 use okno_cluster::{ClusterHandle, api::Proposer};
 use okno_domain::{
-    outpost::Outpost,
+    office_sync::Outpost,
     time::{DAY_MS, MINUTE_MS},
 };
 use okno_infra::{

@@ -8,7 +8,7 @@ use okno_cluster::api::{Proposer, Role};
 use okno_domain::{
     entity::{EntityRef, Kind},
     level,
-    outpost::Command,
+    office_sync::Command,
     registry::AnyCommand,
 };
 use okno_infra::chain;

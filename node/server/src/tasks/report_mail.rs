@@ -13,8 +13,8 @@ use okno_domain::{
 use okno_reports::{
     Period, Question, Sight, Table,
     files::{self, File},
+    labels::Words,
     schedule::Schedule,
-    words::Words,
 };
 use okno_runtime::CallResult;
 use serde_json::{Value, json};

@@ -1,10 +1,10 @@
 //! A person's own account: password and second factor (R-S2).
 
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::sign_in::explained,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language, page,
         parts::{Field, field, request},

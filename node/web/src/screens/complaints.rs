@@ -3,14 +3,14 @@
 
 use super::registers::{Sent, WORKERS, area, beside, further};
 use crate::{
+    error::Shown,
     forms,
     screens::names,
     server::App,
-    trouble::Shown,
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{Field, choice, field, note, nothing, request},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -256,9 +256,9 @@ async fn one(signed: Signed, Path(complaint_id): Path<String>) -> Shown<Markup> 
                     (fact(l.t("Кто жалуется", "Who complains"), &one.complainant))
                     (fact(l.t("Куда ответить", "Where to answer"), &one.contact))
                     (fact(l.t("На кого", "Against"), &one.against))
-                    @if one.case_id.is_empty() { (fact(l.t("Дело", "Case"), &words::number(&one.case_number))) } @else {
+                    @if one.case_id.is_empty() { (fact(l.t("Дело", "Case"), &labels::number(&one.case_number))) } @else {
                         dt { (l.t("Дело", "Case")) }
-                        dd { a href=(format!("/cases/{}", one.case_id)) { @if one.case_number.is_empty() { (l.t("без номера", "without a number")) } @else { (words::number(&one.case_number)) } } }
+                        dd { a href=(format!("/cases/{}", one.case_id)) { @if one.case_number.is_empty() { (l.t("без номера", "without a number")) } @else { (labels::number(&one.case_number)) } } }
                     }
                     dt { (l.t("Зарегистрирована", "Registered")) } dd { (time::day(&one.registered_on)) ", " (by(&one.registered_by)) }
                     dt { (l.t("Рассмотреть до", "Due")) }

@@ -2,10 +2,10 @@
 //! administrator.
 
 use crate::{
+    error::Shown,
     forms,
     screens::sign_in::explained,
     server::App,
-    trouble::Shown,
     ui::{
         page,
         parts::{Field, choice, field, request, seed},

@@ -8,9 +8,9 @@ use super::{
     sign_in::{entered, explained, own},
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language, page,
         parts::{Field, field, note, request},

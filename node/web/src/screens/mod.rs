@@ -14,12 +14,12 @@ mod handover;
 mod head;
 mod kiosk;
 pub mod lists;
-mod marks;
 mod names;
 mod notices;
 pub mod office;
 pub mod prints;
 mod public;
+mod ratings;
 mod reception;
 mod registers;
 mod requests;
@@ -28,8 +28,8 @@ mod sign_in;
 mod signing;
 
 use crate::{
+    error::Trouble,
     server::App,
-    trouble::Trouble,
     visit::{Signed, Visit},
 };
 use axum::{
@@ -56,7 +56,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(handover::routes())
         .merge(head::routes())
         .merge(kiosk::routes())
-        .merge(marks::routes())
+        .merge(ratings::routes())
         .merge(public::routes())
         .merge(prints::routes())
         .merge(requests::routes())

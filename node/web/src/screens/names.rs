@@ -1,6 +1,6 @@
 //! Looks up the display names of people and services by id or code.
 
-use crate::{screens::lists::every, trouble::Shown, ui::Language, visit::Visit};
+use crate::{error::Shown, screens::lists::every, ui::Language, visit::Visit};
 use okno_client::v1;
 use std::collections::BTreeMap;
 

@@ -1,9 +1,9 @@
 //! Signing in, signing out and switching the language.
 
 use crate::{
+    error::{Shown, Trouble},
     forms,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         page,
         parts::{Field, field, request, seed},

@@ -10,9 +10,9 @@ use super::{
     scans::view::download,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language, page,
         parts::{act, note, nothing, request},

@@ -1,9 +1,9 @@
 //! The components that pages are built from, in Russian and English.
 
+pub mod labels;
 pub mod page;
 pub mod parts;
 pub mod time;
-pub mod words;
 
 /// The language of a page. Texts are written inline in both languages: `l.t("Вызвать", "Call")`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

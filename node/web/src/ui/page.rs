@@ -1,8 +1,8 @@
 //! The layouts of all pages. On navigation the script replaces only `main`, so that the page's WebSocket
 //! stays open.
 
-use super::{Language, words};
-use crate::{assets, screens::office::notice::Notice, visit::Signed};
+use super::{Language, labels};
+use crate::{assets, screens::office::banner::Notice, visit::Signed};
 use maud::{DOCTYPE, Markup, html};
 
 /// A menu item: its path, its Russian and English labels, and the roles that see it.
@@ -101,7 +101,7 @@ pub fn full(signed: &Signed, title: &str, content: Markup) -> Markup {
                 }
                 div.me {
                     a href="/account" { (signed.me.name) }
-                    " " small { (words::role(l, &signed.me.role)) }
+                    " " small { (labels::role(l, &signed.me.role)) }
                     form method="post" action="/sign-out" { (super::parts::request()) button.plain { (l.t("Выйти", "Sign out")) } }
                 }
             }

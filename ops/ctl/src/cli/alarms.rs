@@ -4,7 +4,7 @@
 //! includes a node that is cut off from its peers.
 
 use super::{
-    Failure, Session, every,
+    Failure, Session, fan_out,
     output::{self, Format, moment, plain, table},
 };
 use clap::Subcommand;
@@ -52,7 +52,7 @@ pub async fn run(session: &Session, command: AlarmCommand) -> Result<(), Failure
 pub async fn gather(session: &Session) -> Result<ListAlarmsResponse, Failure> {
     let mut answers = Vec::new();
     let mut first_error = None;
-    for said in every::ask(session, ListAlarmsRequest {}).await {
+    for said in fan_out::ask(session, ListAlarmsRequest {}).await {
         match said.answer {
             Ok(answer) => answers.push(answer),
             Err(error) => first_error = first_error.or(Some(error)),

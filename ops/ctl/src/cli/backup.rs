@@ -11,7 +11,7 @@ use okno_client::v1::{Backup, ListBackupsRequest, create_backup_response::Update
 use okno_ops::backup::{
     BackupError, archive,
     crypt::Identities,
-    files::{care, follow},
+    files::{follow, maintenance},
     manifest,
     objects::Stored,
     retention::{self, Policy, State, prune},
@@ -241,7 +241,8 @@ fn list_target(place: &Place, format: Format) -> Result<(), Failure> {
                 let files_to = follow::reached(&folder).max(m.index);
                 // Missing files can be counted only for the newest backup. Errors are ignored here, because
                 // the scrub reports damage.
-                let counted = (newest.as_ref() == Some(&id)).then(|| care::lacking(&folder, &m, usize::MAX));
+                let counted =
+                    (newest.as_ref() == Some(&id)).then(|| maintenance::lacking(&folder, &m, usize::MAX));
                 let lacking = counted.and_then(Result::ok);
                 rows.push([
                     id,

@@ -3,7 +3,7 @@
 //! It asks for confirmation before a region's own records revert to the built-in ones, and before ticket
 //! prefixes change so that windows would stop calling some visitors.
 
-use super::{Failure, Format, Session, catalogue_letters as letters, output};
+use super::{Failure, Format, Session, catalogue_prefixes as letters, output};
 use clap::Args;
 use okno_client::{
     CallError,

@@ -4,7 +4,7 @@
 //! certificate is omitted if any node has seen its replacement.
 
 use super::{
-    Failure, Session, every,
+    Failure, Session, fan_out,
     output::{self, Format, moment, table},
 };
 use clap::Subcommand;
@@ -31,7 +31,7 @@ pub enum CertificateCommand {
 pub async fn run(session: &Session, command: CertificateCommand) -> Result<(), Failure> {
     let CertificateCommand::List { within, all } = command;
     let (mut answers, mut silent, mut first_error) = (Vec::new(), Vec::new(), None);
-    for said in every::ask(session, ListCallersRequest {}).await {
+    for said in fan_out::ask(session, ListCallersRequest {}).await {
         match said.answer {
             Ok(answer) => answers.push(answer),
             Err(error) => {

@@ -3,8 +3,8 @@
 use super::{
     Failure, Session,
     edit::{self, SeenArgs},
+    lookalike,
     output::{self, facts, hindered, table},
-    typed,
 };
 use clap::{Args, Subcommand};
 use okno_client::v1::{
@@ -228,9 +228,12 @@ async fn window(session: &Session, command: WindowCommand) -> Result<(), Failure
             let response = edit::edit(session, args.seen, async |meta| {
                 let read = GetOfficeRequest { read: None, code: args.office.clone() };
                 let found = session.call(read).await?;
-                let mut window = typed::window(&found.windows, &args.number).cloned().unwrap_or_else(|| {
-                    Window { office: args.office.clone(), number: args.number.clone(), ..Window::default() }
-                });
+                let mut window =
+                    lookalike::window(&found.windows, &args.number).cloned().unwrap_or_else(|| Window {
+                        office: args.office.clone(),
+                        number: args.number.clone(),
+                        ..Window::default()
+                    });
                 window.ticket_groups = edit::list(args.groups.clone(), window.ticket_groups);
                 if let Some(stands) = &args.stands {
                     window.workstation.clone_from(stands);

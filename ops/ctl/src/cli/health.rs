@@ -2,14 +2,14 @@
 //! scripts.
 
 use super::{
-    Failure, Session, every,
+    Failure, Session, fan_out,
     output::{self, Format, table},
 };
 use okno_client::v1::{GetHealthRequest, GetHealthResponse, HealthCheck};
 use serde_json::json;
 
 pub async fn run(session: &Session) -> Result<(), Failure> {
-    let said = every::ask(session, GetHealthRequest {}).await;
+    let said = fan_out::ask(session, GetHealthRequest {}).await;
     let mut sick = Vec::new();
     let mut rows = Vec::new();
     let mut nodes = Vec::new();

@@ -1,7 +1,7 @@
 //! `oknoctl log-level`: shows and changes the log filters of running nodes.
 
 use super::{
-    Failure, Session, every,
+    Failure, Session, fan_out,
     output::{self, Format, moment, table},
 };
 use clap::Subcommand;
@@ -39,7 +39,7 @@ pub async fn run(session: &Session, command: LogLevelCommand) -> Result<(), Fail
     };
     let mut first_error = None;
     if let Some(request) = request {
-        for said in every::ask(session, request).await {
+        for said in fan_out::ask(session, request).await {
             if let Err(error) = said.answer {
                 eprintln!("{}: {}", said.endpoint, output::error_text(&error));
                 first_error = first_error.or(Some(error));
@@ -48,7 +48,7 @@ pub async fn run(session: &Session, command: LogLevelCommand) -> Result<(), Fail
     }
     let mut rows = Vec::new();
     let mut nodes = Vec::new();
-    for said in every::ask(session, GetLogFilterRequest {}).await {
+    for said in fan_out::ask(session, GetLogFilterRequest {}).await {
         match said.answer {
             Ok(answer) => {
                 rows.push([

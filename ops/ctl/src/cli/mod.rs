@@ -45,8 +45,8 @@ mod call;
 mod case_list;
 mod cases;
 mod catalogue;
-mod catalogue_letters;
 mod catalogue_load;
+mod catalogue_prefixes;
 mod certificates;
 mod channel;
 mod cluster;
@@ -56,22 +56,24 @@ mod connection;
 mod correspondence;
 mod desk;
 mod directory;
+mod early_warnings;
 mod edit;
-mod every;
 mod exchanges;
+mod fan_out;
 mod files;
 mod forms;
 mod handover;
 mod health;
 mod journal;
 mod log_level;
-mod marks;
+mod lookalike;
 mod members;
 mod notify;
 mod offices;
 mod output;
 mod progress;
 mod queue;
+mod ratings;
 mod recover;
 mod registers;
 mod reports;
@@ -79,10 +81,8 @@ mod restore;
 mod restore_files;
 mod scans;
 mod signatures;
-mod signs;
 mod support;
 mod top;
-mod typed;
 
 pub use connection::Connection;
 pub use output::{Format, exit, line};
@@ -181,7 +181,7 @@ pub enum Command {
     #[command(subcommand)]
     Report(reports::ReportCommand),
     /// List early warnings with their evidence
-    Signs(signs::SignsArgs),
+    Signs(early_warnings::SignsArgs),
     /// Load and show services, their time limits, and production calendars
     #[command(subcommand)]
     Catalogue(catalogue::CatalogueCommand),
@@ -193,7 +193,7 @@ pub enum Command {
     Notify(notify::NotifyCommand),
     /// Show quality ratings, and manage the rules for forwarding them
     #[command(subcommand)]
-    Mark(marks::MarkCommand),
+    Mark(ratings::MarkCommand),
     /// Manage offices, service windows and staff
     #[command(subcommand)]
     Directory(directory::DirectoryCommand),
@@ -500,13 +500,13 @@ async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Complaint(command) => complaints::complaint(session, command).await,
         Command::Register(command) => registers::register(session, command).await,
         Command::Report(command) => reports::run(session, command).await,
-        Command::Signs(args) => signs::run(session, args).await,
+        Command::Signs(args) => early_warnings::run(session, args).await,
         Command::Guide(command) => registers::guide(session, command).await,
         Command::Transfer(command) => handover::transfer(session, command).await,
         Command::Inbox(command) => handover::inbox(session, command).await,
         Command::Catalogue(command) => catalogue::run(session, command).await,
         Command::Channel(command) => channel::run(session, command).await,
-        Command::Mark(command) => marks::run(session, command).await,
+        Command::Mark(command) => ratings::run(session, command).await,
         Command::Notify(command) => notify::run(session, command).await,
         Command::Directory(command) => directory::run(session, command).await,
         Command::Account(command) => account::run(session, command).await,

@@ -3,7 +3,7 @@
 
 use super::{Failure, Format, restore::raise_first};
 use clap::Args;
-use okno_ops::backup::{files::named, verify::Copy};
+use okno_ops::backup::{files::referenced, verify::Copy};
 use okno_proto::address::Address;
 use okno_storage::{
     error::StorageError,
@@ -52,7 +52,7 @@ fn missing(args: &RecoverArgs, survivor: &Survivor) -> Option<Vec<String>> {
     let look =
         |id: &files::Id| missing.extend((!files::lies_in(&args.data_dir, id)).then(|| hex::encode(id)));
     Copy::open(&args.data_dir.join(&survivor.record().live_directory))
-        .and_then(|data| Ok(named::each(&data.view(), look)?))
+        .and_then(|data| Ok(referenced::each(&data.view(), look)?))
         .inspect_err(|error| eprintln!("oknoctl: which files are missing cannot be told: {error}"))
         .ok()?;
     Some(missing)

@@ -1,6 +1,6 @@
 //! `oknoctl support-bundle`: collects diagnostic data from every responding node into one archive.
 
-use super::{Failure, Session, alarms, every, output};
+use super::{Failure, Session, alarms, fan_out, output};
 use clap::Args;
 use flate2::{Compression, write::GzEncoder};
 use okno_client::v1::{GetDigestsRequest, GetHealthRequest, GetStatusRequest};
@@ -67,7 +67,7 @@ pub async fn run(session: &Session, args: SupportArgs) -> Result<(), Failure> {
         Err(error) => bundle.failed("alarms", &error.text(output::Format::Table)),
     }
     let mut answered = 0;
-    for said in every::ask(session, GetStatusRequest {}).await {
+    for said in fan_out::ask(session, GetStatusRequest {}).await {
         match said.answer {
             Ok(status) => {
                 answered += 1;
@@ -81,13 +81,13 @@ pub async fn run(session: &Session, args: SupportArgs) -> Result<(), Failure> {
     if answered == 0 {
         return Err(Failure::Broken(format!("no endpoint answers:\n{}", bundle.errors.trim_end())));
     }
-    for said in every::ask(session, GetHealthRequest {}).await {
+    for said in fan_out::ask(session, GetHealthRequest {}).await {
         if let Ok(health) = said.answer {
             let place = format!("node-{}/health.json", health.served_by);
             bundle.add(&place, &output::to_json(&health));
         }
     }
-    for said in every::ask(session, GetDigestsRequest {}).await {
+    for said in fan_out::ask(session, GetDigestsRequest {}).await {
         if let Ok(digests) = said.answer {
             let place = format!("node-{}/digests.json", digests.served_by);
             bundle.add(&place, &output::to_json(&digests));

@@ -4,7 +4,7 @@
 //! - [`target`]: the layout of the backup directory, and durable writes to it.
 //! - [`manifest`]: the description of one backup.
 //! - [`crypt`]: encryption in the age format.
-//! - [`pace`]: I/O rate limiting.
+//! - [`throttle`]: I/O rate limiting.
 //! - [`objects`]: content-addressed files shared between backups.
 //! - [`take`]: creating a backup.
 //! - [`archive`]: the log between backups.
@@ -14,7 +14,7 @@
 //! - [`restore`]: creating the data directories of a new cluster; [`member`] is its last step.
 //! - [`generation`]: numbering the clusters that share a history.
 //! - [`files`]: scans and forms, which are stored outside the Raft log.
-//! - [`keeper`]: a node's automatic backup tasks.
+//! - [`tasks`]: a node's automatic backup tasks.
 //! - [`settings`]: the `[backup]` section.
 //!
 //! All functions block, so callers run them on a dedicated thread. Nothing here retries. If the target fails,
@@ -24,19 +24,19 @@ pub mod archive;
 pub mod crypt;
 pub mod files;
 pub mod generation;
-pub mod keeper;
 pub mod manifest;
 pub mod member;
 pub mod objects;
-pub mod pace;
 pub mod restore;
 pub mod retention;
 pub mod scrub;
 pub mod settings;
 pub mod take;
 pub mod target;
+pub mod tasks;
 #[cfg(test)]
 mod tests;
+pub mod throttle;
 pub mod verify;
 
 pub use settings::BackupSection;

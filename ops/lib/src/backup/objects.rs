@@ -9,8 +9,8 @@ use super::{
     BackupError, Phase, Watch,
     crypt::{Identities, Recipients},
     manifest::{self, FileEntry, Manifest},
-    pace::Pace,
     target::{Folder, Held, make_folder, put_in_place},
+    throttle::Pace,
 };
 use sha2::{Digest, Sha256};
 use std::{

@@ -12,7 +12,7 @@ use super::{
     BackupError, Phase, Watch,
     archive::{self, Archived},
     crypt::Identities,
-    files::named,
+    files::referenced,
     generation,
     manifest::{self, Manifest},
     member::{self, NewMember},
@@ -221,7 +221,7 @@ fn prepare(
     let AppliedMark { index, term, chain, time_ms, .. } = state.mark().clone();
     let (digest, level) = (state.reader().view().digest()?, state.reader().level());
     let mut blobs = 0;
-    named::each(&state.reader().view(), |_| blobs += 1)?;
+    referenced::each(&state.reader().view(), |_| blobs += 1)?;
     drop(state);
     engine.flush()?;
     let archive_ended = match plan.until {

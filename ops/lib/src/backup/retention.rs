@@ -5,7 +5,7 @@
 
 use super::{
     BackupError, Phase, Watch, archive,
-    files::care,
+    files::maintenance,
     manifest::{self, FileEntry, Manifest},
     objects::{self, Stored},
     scrub::Damage,
@@ -148,7 +148,7 @@ pub fn prune(
     if pruned.held_by.is_none() {
         remove_objects(folder, &needed, dry_run, &mut pruned, watch)?;
         remove_segments(folder, &needed, dry_run, &mut pruned, watch)?;
-        care::prune(folder, &needed, dry_run, &mut pruned, watch)?;
+        maintenance::prune(folder, &needed, dry_run, &mut pruned, watch)?;
     }
     Ok(pruned)
 }

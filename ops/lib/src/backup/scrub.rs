@@ -9,11 +9,11 @@
 
 use super::{
     BackupError, Phase, Watch, archive,
-    files::care,
+    files::maintenance,
     manifest, moment, now_ms,
     objects::{self, Course, Form, Stored},
-    pace::Pace,
     target::{Folder, publish},
+    throttle::Pace,
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -148,7 +148,7 @@ pub fn scrub(folder: &Folder, rate: u64, watch: &dyn Watch) -> Result<Scrubbed, 
         read += segments;
         damaged.extend(found);
     }
-    let (blobs, found) = care::scrub(folder, &mut course)?;
+    let (blobs, found) = maintenance::scrub(folder, &mut course)?;
     read += blobs;
     damaged.extend(found);
     if !suspects.is_empty() {

@@ -16,8 +16,8 @@ use super::{
     manifest::{FILE, FORMAT, FileEntry, Manifest, MemberEntry, SUM, readable},
     moment, now_ms,
     objects::{Course, Stored, store},
-    pace::Pace,
     target::{Folder, Held, names, put_in_place, remove, sync_folder},
+    throttle::Pace,
     verify::Copy,
 };
 use okno_storage::{error::StorageError, files::Files};

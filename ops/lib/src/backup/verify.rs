@@ -4,11 +4,11 @@
 use super::{
     BackupError, Phase, Watch, archive,
     crypt::Identities,
-    files::care,
+    files::maintenance,
     manifest::Manifest,
     objects::{Course, PIECE, Stored, fetch},
-    pace::Pace,
     target::Folder,
+    throttle::Pace,
 };
 use bytes::Bytes;
 use okno_settings::ByteSize;
@@ -182,7 +182,7 @@ pub struct Verified {
     /// nothing is archived.
     pub archived_to: u64,
     /// The result for the files stored outside the log, both those of the backup and those added later.
-    pub blobs: care::Read,
+    pub blobs: maintenance::Read,
 }
 
 /// Verifies a backup and the log archived after it. The database is assembled in a temporary directory under
@@ -201,7 +201,7 @@ pub fn verify(
     let found = assemble(folder, &manifest, identities, &copy, watch).and_then(|()| {
         examine(&copy, &manifest, watch)?;
         let mut course = Course { watch, pace: Pace::new(0), phase: Phase::Blobs, done: 0, total: 0 };
-        care::verify(folder, &manifest, &Copy::open(&copy)?.view(), identities, &mut course)
+        maintenance::verify(folder, &manifest, &Copy::open(&copy)?.view(), identities, &mut course)
     });
     let removed = super::target::remove(&copy);
     let blobs = found?;

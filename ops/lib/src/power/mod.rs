@@ -4,7 +4,7 @@
 //! | Module | Contents |
 //! |---|---|
 //! | [`reading`] | one UPS's status at one time, with checks for implausible values |
-//! | [`watch`] | the pure policy that turns readings and time into alarms and the decision to shut down |
+//! | [`policy`] | the pure policy that turns readings and time into alarms and the decision to shut down |
 //! | [`settings`] | the `[power]` section of a node's settings |
 //! | [`nut`] | a client for the protocol of Network UPS Tools' `upsd` |
 //! | [`poll`] | the loop that polls one `upsd` |
@@ -15,13 +15,13 @@
 //! them.
 
 pub mod nut;
+pub mod policy;
 pub mod poll;
 pub mod reading;
 pub mod settings;
-pub mod watch;
 
 pub use nut::{Login, UpsAddress};
+pub use policy::{Action, Condition, Figures, Kind, PowerWatch, Words};
 pub use poll::{Polled, poll};
 pub use reading::{Doubt, Heard, Reading, Silence, Supply, Weakness};
 pub use settings::{PowerSection, SUPPLIES_MAX, UpsSection};
-pub use watch::{Action, Condition, Figures, Kind, PowerWatch, Words};

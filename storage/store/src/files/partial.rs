@@ -6,7 +6,7 @@ use super::{
     FileError, Id, Key, Reader,
     seal::{AROUND, HEAD, PIECE, PIECE_BYTES, Sealed, length_for},
 };
-use crate::planted::{self, Mutant};
+use crate::mutants::{self, Mutant};
 use sha2::{Digest, Sha256};
 use std::{fs::OpenOptions, os::unix::fs::OpenOptionsExt, path::PathBuf};
 
@@ -102,7 +102,7 @@ impl Whole {
     /// Writes the trailer, syncs the file and returns its path.
     pub(super) fn close(self) -> Result<PathBuf, FileError> {
         self.partial.sealed.write_end(&self.id, self.size())?;
-        if !planted::is(Mutant::SkipFileFsync) {
+        if !mutants::is(Mutant::SkipFileFsync) {
             self.partial.sealed.file.sync_all()?;
         }
         Ok(self.partial.path)

@@ -9,7 +9,7 @@ use crate::{
     engine::{Batch, Cf, Engine, Read, Sync},
     error::StorageError,
     memory::MemoryEngine,
-    planted::{self, Mutant},
+    mutants::{self, Mutant},
     slot::EngineSlot,
 };
 use bytes::Bytes;
@@ -157,7 +157,7 @@ impl Home for MemoryHome {
         let engine = MemoryEngine::new();
         let mut batch = Batch::default();
         for (file, Arriving { mut bytes, .. }) in files {
-            if planted::is(Mutant::InstallHalfSnapshot) && file == Cf::Entity.name() {
+            if mutants::is(Mutant::InstallHalfSnapshot) && file == Cf::Entity.name() {
                 bytes.clear();
             }
             let cf = Cf::ALL.into_iter().find(|cf| cf.name() == file);

@@ -1,19 +1,19 @@
 //! Pages in a real browser on three real nodes. One test is one story, with a cluster of its own.
 
+mod accessibility;
+mod clumsy_input;
 mod day;
 mod documents;
 mod esia;
 mod failover;
 mod forms;
 mod handover;
-mod hands;
 mod kiosk;
-mod look;
-mod marks;
 mod notices;
 mod officers;
 mod offline;
 mod pictures;
+mod ratings;
 mod registers;
 mod reports;
 mod requests;

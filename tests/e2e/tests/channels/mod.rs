@@ -2,8 +2,8 @@
 //! connectors and leaders, each request is answered once.
 
 mod faults;
-mod lies;
 mod local;
+mod misbehaving;
+mod normal;
 mod reading;
-mod story;
 mod support;

@@ -3,5 +3,5 @@
 mod backup;
 mod failover;
 mod panics;
+mod power;
 mod quarantine;
-mod supplies;

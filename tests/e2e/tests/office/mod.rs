@@ -1,7 +1,7 @@
 //! Tests an office server with three real nodes: online, offline and reconnecting.
 
-mod custody;
 mod documents;
+mod encryption;
 mod fencing;
 mod links;
 mod offline;

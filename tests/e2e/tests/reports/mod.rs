@@ -3,6 +3,6 @@
 mod contents;
 mod day;
 mod early_warnings;
-mod marks;
 mod publication;
+mod ratings;
 mod telephone;

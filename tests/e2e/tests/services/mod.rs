@@ -2,7 +2,7 @@
 
 mod calendars;
 mod first_office;
-mod found;
 mod main_job;
 mod queue;
+mod search;
 mod workstations;

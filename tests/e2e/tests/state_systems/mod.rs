@@ -2,7 +2,7 @@
 
 mod desk;
 mod feeds;
+mod forgeries;
 mod kinds;
-mod lies;
 mod signatures;
 mod smev;

@@ -3,13 +3,13 @@
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use okno_client::{state::Answer, v1};
 use okno_e2e::{
-    asks::{self, Asked, UIN},
     channel::{self, exchanges},
     cluster::{Cluster, bare, sibling},
     desk::Desk,
     eventually, people,
     process::Process,
     rig::{ANSWERED_WITHIN, CHANNEL, Rig},
+    smev::{self, Asked, UIN},
 };
 use okno_signing::{Signer, streebog256};
 use serde_json::{Value, json};
@@ -265,7 +265,7 @@ async fn every_fault_and_status_has_its_reaction() {
         }
     }
     rig.drained().await;
-    assert_eq!(asks::parked(&admin).await, []);
+    assert_eq!(smev::parked(&admin).await, []);
 }
 
 /// Installs a module that lets cases send arbitrary bodies to the SMEV channel.
@@ -476,6 +476,6 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
     respond(json!({"do": "send-result", "number": "12345"})).await;
     let strange = respond(json!({"do": "ask", "xml": "<Strange xmlns=\"urn://example/1.0\"/>"})).await;
     assert!(strange.contains("UNKNOWN_REQUEST_DESCRIPTION"), "{strange}");
-    let reasons: Vec<String> = asks::parked(&admin).await.into_iter().map(|letter| letter.reason).collect();
+    let reasons: Vec<String> = smev::parked(&admin).await.into_iter().map(|letter| letter.reason).collect();
     assert_eq!(reasons, ["LETTER_UNADDRESSED", "ANSWER_UNREADABLE"]);
 }

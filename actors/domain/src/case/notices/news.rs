@@ -3,7 +3,7 @@
 
 use crate::{
     case::{
-        Case, Event, Life, State, Step, StepKind, StepRecord, days::Place, handover::HandoverEvent,
+        Case, Event, Life, State, Step, StepKind, StepRecord, deadlines::Place, handover::HandoverEvent,
         inbox::Verdict,
     },
     notice::{Occasion, Rules, Way},

@@ -4,7 +4,7 @@
 
 use super::{Fate, NOTICES_MAX, Needless, Notice, Noticed, news::News, wake};
 use crate::{
-    case::{Case, Event, Reply, days::Place, decide::done},
+    case::{Case, Event, Reply, deadlines::Place, decide::done},
     channel::by_holder,
     entity::{Context, Decision, EntityRef, Kind, Refusal, Send},
     exchange::{BodyRef, ChannelRequest, Outcome},

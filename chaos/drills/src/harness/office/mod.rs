@@ -6,16 +6,16 @@
 
 mod accounts;
 mod hall;
-mod line;
-mod machine;
+mod link;
 mod reception;
+mod server;
 mod time;
 
 pub use accounts::{Account, Factor, PASSWORD, account, account_with_factor, board, kiosk, officer};
 pub use hall::{Hall, Window};
-pub use line::{Line, namespaces_here};
-pub use machine::{Machine, PROGRAM, Setup, Status, WITHIN, invite, machines};
+pub use link::{Line, namespaces_here};
 pub use reception::{Receipt, apply, apply_by_portal, receipt, receive, serve};
+pub use server::{Machine, PROGRAM, Setup, Status, WITHIN, invite, machines};
 pub use time::Time;
 
 use crate::harness::cluster::Cluster;

@@ -10,7 +10,7 @@ use crate::{
 use okno_domain::{
     entity::Principal,
     queue::{
-        Command, Destination, OutsideEvent, OutsideHappened, Purpose, TicketState, outside::OutsideName,
+        Command, Destination, OutsideEvent, OutsideHappened, Purpose, TicketState, external::OutsideName,
     },
     registry::AnyCommand,
 };

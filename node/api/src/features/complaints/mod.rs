@@ -22,7 +22,7 @@ use okno_domain::{
     typed,
 };
 use okno_proto::v1::{self};
-use okno_runtime::{CaseFilter, books};
+use okno_runtime::{CaseFilter, registers};
 use std::{collections::BTreeMap, sync::Arc};
 
 const PAGE: (u32, u32) = (50, 200);
@@ -184,7 +184,7 @@ async fn list_complaints(
     let after = page.after.as_deref().map(cursor_from).transpose()?;
     backend.record_read(&context, &filter)?;
     let meta = backend.read_meta();
-    let which = books::Complaints { office: &office, from, to, open_only: message.open_only };
+    let which = registers::Complaints { office: &office, from, to, open_only: message.open_only };
     let found =
         backend.long_read(|| backend.query.snapshot()?.complaints(which, after.as_ref(), page.size))?;
     if found.items.is_empty() {
@@ -211,7 +211,7 @@ async fn get_complaint_counts(
     let (mut all, mut grounds) = (v1::ComplaintCount::default(), BTreeMap::new());
     backend.long_read(|| {
         let (snapshot, mut after) = (backend.query.snapshot()?, None);
-        let which = books::Complaints { office: &office, from, to, open_only: false };
+        let which = registers::Complaints { office: &office, from, to, open_only: false };
         loop {
             let found = snapshot.complaints(which, after.as_ref(), COUNTED_AT_ONCE)?;
             for (_, complaint) in &found.items {

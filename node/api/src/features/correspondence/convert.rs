@@ -2,7 +2,7 @@
 
 use crate::wire::{Converted, date_opt, date_text, from_wire, timestamp, to_wire};
 use okno_domain::{
-    case::ways::{Means, Way},
+    case::correspondence::{Means, Way},
     typed,
 };
 use okno_proto::v1;

@@ -12,7 +12,7 @@ use crate::{
     rpc::Routes,
 };
 use okno_domain::{
-    case::{Advanced, Case, Command, InteragencyRequest, Reply, State, Step, ways::ANSWER_TERM},
+    case::{Advanced, Case, Command, InteragencyRequest, Reply, State, Step, correspondence::ANSWER_TERM},
     time::local_date,
 };
 use okno_proto::v1::{self};

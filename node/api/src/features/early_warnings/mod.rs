@@ -22,7 +22,7 @@ use okno_infra::identity;
 use okno_proto::v1::{self, TroubleKind};
 use okno_reports::{
     View,
-    signs::{Days, Hall, Kind, Sign, Watch, Words},
+    early_warnings::{Days, Hall, Kind, Sign, Watch, Words},
 };
 use okno_runtime::query::CaseFilter;
 use std::{

@@ -11,7 +11,7 @@ use jiff::civil::Date;
 use okno_domain::{
     case::{self, Case, State, StepKind},
     directory::Directory,
-    outpost::{Deed, Doubt, Entry, Machine, Outpost, Stage, Task, Why},
+    office_sync::{Deed, Doubt, Entry, Machine, Outpost, Stage, Task, Why},
     queue::{self, BookingState, Move},
     registry::AnyEvent,
     time::MINUTE_MS,
@@ -474,7 +474,7 @@ mod tests {
     use okno_domain::{
         catalogue::Catalogue,
         entity::{Entity, Origin, Principal},
-        outpost::{Done, Finding, Footing},
+        office_sync::{Done, Finding, Footing},
         refusal::{CASE_UNKNOWN, refuse},
     };
     use std::sync::Arc;

@@ -11,7 +11,7 @@ use okno_domain::{
     entity::{EntityRef, Kind, Principal},
     exchange::sha256,
     level,
-    outpost::{Command, Verdict},
+    office_sync::{Command, Verdict},
     refusal::{OFFICE_MACHINE_FENCED, OFFICE_TELLING_WAITS},
     registry::AnyCommand,
 };

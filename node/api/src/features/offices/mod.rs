@@ -18,7 +18,7 @@ use okno_domain::{
     case::Case,
     directory::Role,
     entity::{Entity, EntityRef, Kind},
-    outpost::{Command, Deed, Outpost, Reply},
+    office_sync::{Command, Deed, Outpost, Reply},
     validators::expect_code,
 };
 use okno_infra::identity;

@@ -9,7 +9,7 @@
 
 use crate::failure::Failure;
 use okno_cluster::ClusterHandle;
-use okno_domain::outpost::{Pass, Verdict};
+use okno_domain::office_sync::{Pass, Verdict};
 use okno_runtime::{
     codec,
     office::{Heard, LEASE_MS, Ledger, Owners},

@@ -17,7 +17,7 @@ use okno_domain::{
     time::{HOUR_MS, MINUTE_MS, local_date},
 };
 use okno_proto::v1::{self, PublicationPart};
-use okno_reports::{FactKind, Period, compute::figures_by_office, figure};
+use okno_reports::{FactKind, Period, compute::figures_by_office, measure};
 use std::sync::Arc;
 
 /// The report measures that are published: the code, and Russian and English labels that are clear without
@@ -86,8 +86,8 @@ fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>, Failure> {
 /// office had no activity. `over` is true if the month has ended.
 fn published(office: &str, name: &str, cells: &[Option<f64>], over: bool) -> v1::PublishedFigures {
     let one = |(at, (code, ru, en)): (usize, (&str, &str, &str))| {
-        let figure = figure::find(code)?;
-        let value = cells.get(at).copied().flatten().or((figure.unit == figure::Unit::Count).then_some(0.0));
+        let figure = measure::find(code)?;
+        let value = cells.get(at).copied().flatten().or((figure.unit == measure::Unit::Count).then_some(0.0));
         // Ratings are hidden until the month ends. An officer who watched the mean change could infer the
         // last visitor's rating.
         let value = value.filter(|_| over || figure.kind != FactKind::Mark);

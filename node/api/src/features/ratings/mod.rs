@@ -15,8 +15,8 @@ use okno_domain::{
     catalogue::{self, Catalogue},
     directory::{Directory, Office, Role},
     entity::{Entity, EntityRef, Kind},
-    mark::{About, CRITERIA, Command, Listed, Mark, Rules, Standing, rules::QUESTIONS_MAX},
     number::CaseNumber,
+    rating::{About, CRITERIA, Command, Listed, Mark, Rules, Standing, rules::QUESTIONS_MAX},
     refusal::{
         ACCESS_DENIED, MARK_CASE_UNKNOWN, MARK_OFFICE_FOREIGN, OFFICE_FOREIGN, OFFICE_UNKNOWN, Reason, refuse,
     },

@@ -7,8 +7,8 @@ use okno_reports::{
     compute::Row,
     definition::{self, Chart, Column},
     dimension::{Base, Dimension, authority_meant},
-    figure::Unit,
-    words::Words,
+    labels::Words,
+    measure::Unit,
 };
 
 pub fn column(column: &Column, english: bool) -> v1::ReportColumn {

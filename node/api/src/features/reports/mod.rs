@@ -26,7 +26,7 @@ use okno_proto::v1::{self};
 use okno_reports::{
     Definition, Sight, View, definition,
     files::{self, Format},
-    words::Words,
+    labels::Words,
 };
 use okno_runtime::world::World;
 use prost::Message;

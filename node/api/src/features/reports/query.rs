@@ -18,7 +18,7 @@ use okno_reports::{
     dimension::{Base, Dimension, Filter},
     plan::Plan,
     schedule::Schedule,
-    sight::Partner,
+    visibility::Partner,
 };
 use okno_runtime::world::World;
 use std::{

@@ -18,7 +18,7 @@ use okno_domain::{
 };
 use okno_infra::identity::Kind;
 use okno_proto::v1;
-use okno_reports::{Definition, Sight, definition, plan::Plan, schedule::Schedule, sight::Partner};
+use okno_reports::{Definition, Sight, definition, plan::Plan, schedule::Schedule, visibility::Partner};
 use okno_runtime::world::World;
 use std::sync::Arc;
 

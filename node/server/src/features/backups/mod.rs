@@ -113,7 +113,7 @@ async fn create_backup(
     // The backup gets its own thread, because it blocks, runs at the lowest disk and CPU priority, and may
     // outlive the call.
     let thread = std::thread::Builder::new().name("backup-call".into()).spawn(move || {
-        okno_ops::backup::pace::be_humble();
+        okno_ops::backup::throttle::be_humble();
         let last = match keeper.create(&telling) {
             Ok(manifest) => {
                 let update = Some(Update::Backup(message(&manifest, State::Complete)));

@@ -6,7 +6,7 @@
 
 use okno_api::{failure::Failure, features::files::store::Shelf};
 use okno_domain::{file::FileId, rows::Table};
-use okno_ops::backup::files::named;
+use okno_ops::backup::files::referenced;
 use okno_proto::v1;
 use okno_storage::{
     error::StorageError,
@@ -17,7 +17,7 @@ use parking_lot::Mutex;
 use sha2::{Digest, Sha256};
 use std::{collections::BTreeSet, time::Duration};
 
-const _: () = assert!(named::TABLE == Table::FileNamed.number(), "backups read the domain's table");
+const _: () = assert!(referenced::TABLE == Table::FileNamed.number(), "backups read the domain's table");
 
 /// The maximum number of files that one `ListMissingFiles` call examines.
 const LOOKED_AT_MAX: usize = 4_096;
@@ -59,10 +59,10 @@ impl Returns {
         after: &str,
     ) -> Result<v1::ListMissingFilesResponse, Failure> {
         let after = (!after.is_empty()).then(|| id("after", after)).transpose()?;
-        let ids = named::page(view, after.as_ref(), LOOKED_AT_MAX).map_err(unreadable)?;
+        let ids = referenced::page(view, after.as_ref(), LOOKED_AT_MAX).map_err(unreadable)?;
         let (store, mut files) = (shelf.store()?, Vec::new());
         for id in ids.iter().filter(|id| !store.has(id) || shelf.is_damaged(id)) {
-            let index = named::touched_at(view, id).map_err(unreadable)?;
+            let index = referenced::touched_at(view, id).map_err(unreadable)?;
             files.push(v1::MissingFile { id: hex::encode(id), index });
         }
         Ok(v1::ListMissingFilesResponse {
@@ -83,7 +83,7 @@ impl Returns {
     ) -> Result<bool, Failure> {
         let (store, id) = (shelf.store()?, id("id", &piece.id)?);
         // The file may have outlived its seven-day retention period since it was listed.
-        if (store.has(&id) && !shelf.is_damaged(&id)) || !named::is(view, &id).map_err(unreadable)? {
+        if (store.has(&id) && !shelf.is_damaged(&id)) || !referenced::is(view, &id).map_err(unreadable)? {
             return Ok(true);
         }
         {

@@ -7,10 +7,10 @@ use super::{
     narrow, then, windows,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::lists::every,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language, counted,
         parts::{note, request},

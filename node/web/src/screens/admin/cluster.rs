@@ -2,8 +2,8 @@
 
 use super::{Keeper, advice};
 use crate::{
+    error::Shown,
     server::App,
-    trouble::Shown,
     ui::{Language, page, parts::note, time},
     visit::Visit,
 };

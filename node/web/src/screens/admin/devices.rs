@@ -9,10 +9,10 @@ use super::{
     then,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::lists::every,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language,
         parts::{act, nothing},

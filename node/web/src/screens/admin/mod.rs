@@ -6,7 +6,7 @@ mod cluster;
 mod devices;
 mod difference;
 mod fields;
-mod machines;
+mod office_servers;
 mod offices;
 mod people;
 mod queue;
@@ -17,9 +17,9 @@ mod templates;
 mod windows;
 
 use crate::{
+    error::{Shown, Trouble},
     screens::address,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{Language, page, parts::note},
     visit::{Instead, Signed},
 };
@@ -48,7 +48,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(catalogue::routes())
         .merge(templates::routes())
         .merge(devices::routes())
-        .merge(machines::routes())
+        .merge(office_servers::routes())
         .merge(cluster::routes())
 }
 

@@ -6,10 +6,10 @@ use super::{
     missing_at, narrow, seen, then, unchanged, windows,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::lists::every,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language,
         parts::{Field, choice, field, request},

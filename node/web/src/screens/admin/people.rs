@@ -8,14 +8,14 @@ use super::{
     seen, then, unchanged,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::lists::every,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
-        Language,
+        Language, labels,
         parts::{Field, choice, field, note, nothing, request},
-        time, words,
+        time,
     },
 };
 use axum::{
@@ -100,7 +100,7 @@ async fn rows(keeper: &Keeper, find: &str) -> Shown<Markup> {
             (person, at)
         })
         .filter(|(person, at)| {
-            let role = words::role(l, &person.role);
+            let role = labels::role(l, &person.role);
             has_words(&format!("{} {} {role} {at}", person.name, person.person_id), find)
         })
         .collect();
@@ -113,7 +113,7 @@ async fn rows(keeper: &Keeper, find: &str) -> Shown<Markup> {
                 tbody { @for (person, at) in rows.iter().take(SHOWN) {
                     tr {
                         th scope="row" { a href=(format!("/admin/people/one?id={}", person.person_id)) { (person.name) } }
-                        td { (person.person_id) } td { (words::role(l, &person.role)) } td { (at) }
+                        td { (person.person_id) } td { (labels::role(l, &person.role)) } td { (at) }
                         td { (access(l, accounts.get(&person.person_id), offset)) }
                     }
                 } }
@@ -140,7 +140,7 @@ fn access(l: Language, account: Option<&v1::Account>, offset: i32) -> Markup {
 }
 
 fn form(l: Language, person: &v1::OfficePerson, offices: &[v1::Office], adding: bool) -> Markup {
-    let roles = ["officer", "head", "administrator", "auditor"].map(|role| (role, words::role(l, role)));
+    let roles = ["officer", "head", "administrator", "auditor"].map(|role| (role, labels::role(l, role)));
     html! {
         (field(Field { name: "person.name", label: l.t("Фамилия, имя, отчество", "Name"), value: &person.name, required: true, focus: adding, ..Field::default() }))
         @if adding {

@@ -3,10 +3,10 @@
 
 use super::{Done, Keeper, fields::Fields, queue_form as form, seen, then, unchanged, windows};
 use crate::{
+    error::Shown,
     forms,
     screens::{address, lists::every},
     server::App,
-    trouble::Shown,
     ui::{
         parts::{choice, request},
         time,

@@ -5,7 +5,7 @@ use super::{
     narrow,
 };
 use crate::{
-    trouble::{Shown, Trouble},
+    error::{Shown, Trouble},
     ui::{
         Language,
         parts::{Field, field},

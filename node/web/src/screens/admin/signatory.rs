@@ -3,8 +3,8 @@
 
 use super::{Keeper, fields::Fields, then};
 use crate::{
+    error::Shown,
     forms,
-    trouble::Shown,
     ui::parts::{Field, field, request},
 };
 use axum::Form;

@@ -3,10 +3,10 @@
 
 use super::{Done, Keeper};
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::{address, prints},
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language,
         parts::{Field, act, field, request},

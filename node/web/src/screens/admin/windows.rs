@@ -6,14 +6,13 @@ use super::{
     offices, queue, seen, then, unchanged,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::{address, lists::every},
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
-        Language,
+        Language, labels,
         parts::{Field, field, note, nothing, request},
-        words,
     },
 };
 use axum::{
@@ -100,7 +99,7 @@ fn named(l: Language, letters: letters::Letters<'_>) -> BTreeMap<String, String>
         }
         // A visitor who names no service gets the prefix of the visit's purpose
         // (docs/administrator/queue.md).
-        letters::Of::Purpose(purpose) => words::purpose(l, *purpose).to_owned(),
+        letters::Of::Purpose(purpose) => labels::purpose(l, *purpose).to_owned(),
     };
     let names = |of: Vec<letters::Of<'_>>| {
         let mut names: Vec<String> = Vec::new();

@@ -9,8 +9,8 @@ mod progress;
 mod visits;
 
 use crate::{
+    error::{Shown, Trouble},
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language, page,
         parts::{Field, field},

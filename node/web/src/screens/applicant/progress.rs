@@ -2,8 +2,8 @@
 
 use super::{Asked, frame, kindly, visits};
 use crate::{
-    trouble::Shown,
-    ui::{Language, parts::note, time, words},
+    error::Shown,
+    ui::{Language, labels, parts::note, time},
     visit::Visit,
 };
 use jiff::civil::Date;
@@ -34,7 +34,7 @@ pub async fn show(visit: &Visit, asked: &Asked, done: &str) -> Shown<Markup> {
         (visits::booked(l, asked, &progress))
         dl {
             dt { (l.t("Услуга", "Service")) } dd { (progress.service_name) }
-            dt { (l.t("Номер дела", "Case")) } dd { (words::number(&progress.number)) }
+            dt { (l.t("Номер дела", "Case")) } dd { (labels::number(&progress.number)) }
             @if progress.accepted_at.is_some() {
                 dt { (l.t("Принято", "Taken in")) }
                 dd { (time::moment(progress.accepted_at.as_ref(), progress.utc_offset_minutes)) }

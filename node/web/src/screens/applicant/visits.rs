@@ -2,8 +2,8 @@
 
 use super::{Asked, frame, kindly, progress};
 use crate::{
+    error::Shown,
     forms,
-    trouble::Shown,
     ui::{
         Language,
         parts::{note, nothing, request},

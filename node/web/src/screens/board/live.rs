@@ -6,9 +6,9 @@
 
 use super::{Place, office};
 use crate::{
+    error::{Shown, Trouble},
     live::Stop,
     office::Line,
-    trouble::{Shown, Trouble},
     ui::{Language, time},
     visit::Device,
 };

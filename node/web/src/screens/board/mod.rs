@@ -8,8 +8,8 @@ mod live;
 
 use crate::{
     assets,
+    error::Shown,
     server::App,
-    trouble::Shown,
     ui::{
         page,
         parts::{Field, choice, field},

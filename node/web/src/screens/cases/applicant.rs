@@ -5,7 +5,7 @@
 //! field.
 
 use crate::{
-    screens::reception::{countries, typed},
+    screens::reception::{countries, parse},
     ui::{Language, time},
 };
 use okno_client::v1::{self, applicant::Kind};
@@ -253,8 +253,8 @@ pub fn shown(l: Language, name: &str, value: &str) -> String {
             .map_or(value, |(_, words)| l.t(words.0, words.1))
             .to_owned(),
         "citizenship" | "country" => countries::name(value).to_owned(),
-        "snils" => typed::snils(value).unwrap_or_else(|| value.to_owned()),
-        "phone" => typed::grouped_phone(value),
+        "snils" => parse::snils(value).unwrap_or_else(|| value.to_owned()),
+        "phone" => parse::grouped_phone(value),
         "birth_date" | "issued_on" | "valid_until" => time::day(value),
         _ => value.to_owned(),
     }
@@ -321,7 +321,7 @@ pub fn number(applicant: &v1::Applicant) -> Option<String> {
     let last = |end: &str| fields().rfind(|field| field.name.ends_with(end)).map(|field| &*field.value);
     let document =
         || Some(format!("{}{}", last(".series").map_or("", |series| series), last(".identity.number")?));
-    last(".snils").or(last(".inn")).and_then(|number| typed::digits(number)).or_else(document)
+    last(".snils").or(last(".inn")).and_then(|number| parse::digits(number)).or_else(document)
 }
 
 /// Returns the name of the person or organisation that the case is for.

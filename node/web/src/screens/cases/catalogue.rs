@@ -1,6 +1,6 @@
 //! Looks up display names in the service catalogue, so that pages never show raw codes.
 
-use crate::{trouble::Shown, ui::Language, visit::Signed};
+use crate::{error::Shown, ui::Language, visit::Signed};
 use okno_client::v1;
 
 /// All services of the catalogue, loaded for one request. A region has a few hundred.

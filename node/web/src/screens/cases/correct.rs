@@ -8,14 +8,13 @@ use super::{
     steps::suggested,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::reception::{countries, people},
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{Field, choice, field, request},
-        words,
     },
     visit::Signed,
 };
@@ -47,7 +46,7 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
     let title = l.t("Исправить сведения о заявителе", "Correct the applicant's details");
     let content = html! {
         h1 { (title) }
-        p { a href=(format!("/cases/{id}")) { (l.t("Дело", "Case")) " " (words::number(&case.number)) } }
+        p { a href=(format!("/cases/{id}")) { (l.t("Дело", "Case")) " " (labels::number(&case.number)) } }
         form.correct method="post" action=(format!("/cases/{id}/applicants")) data-steps {
             (request())
             @for (place, group) in groups(l, &mut case.applicants).iter().enumerate() {

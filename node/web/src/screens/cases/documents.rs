@@ -3,10 +3,10 @@
 
 use super::{WORKERS, catalogue::Catalogue};
 use crate::{
+    error::Shown,
     forms,
     screens::{reception::documents::form_words, scans},
     server::App,
-    trouble::Shown,
     ui::{
         Language,
         parts::{Field, act, choice, field, nothing, request},
@@ -147,7 +147,7 @@ async fn add(signed: Signed, Path(id): Path<String>, Form(added): Form<Added>) -
     let l = signed.l;
     let Ok(sheets) = added.sheets.trim().parse() else {
         let words = l.t("Сколько листов? Число, например 2", "How many sheets? A number such as 2");
-        return Err(crate::trouble::Trouble::new(l, "").at("sheets", words));
+        return Err(crate::error::Trouble::new(l, "").at("sheets", words));
     };
     let request = v1::AddDocumentRequest {
         meta: forms::meta(&added.request, 0),

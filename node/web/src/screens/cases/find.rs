@@ -5,7 +5,7 @@
 //! and the cluster validates the check digits.
 
 use crate::{
-    trouble::{Shown, Trouble},
+    error::{Shown, Trouble},
     ui::{Language, parts::nothing},
     visit::Signed,
 };

@@ -11,15 +11,15 @@ use super::{
     steps::explained,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
-    screens::reception::typed::grouped_phone,
+    screens::reception::parse::grouped_phone,
     screens::{address, prints},
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{Field, field, nothing, request},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -127,7 +127,7 @@ async fn table(signed: &Signed, cases: &[CaseSummary]) -> Shown<Markup> {
                     th scope="row" { (first.map(|one| title(l, one)).unwrap_or_default()) }
                     td.phone { @if let Some(number) = telephone { a href=(format!("tel:{number}")) { (grouped_phone(&number)) } } }
                     td { (catalogue.service(&case.service)) }
-                    td.phone { a href=(format!("/cases/{}", case.case_id)) { (words::number(&case.number)) } }
+                    td.phone { a href=(format!("/cases/{}", case.case_id)) { (labels::number(&case.number)) } }
                     @if is_ready(case.state()) {
                         td {
                             (time::date(ready_since(case), offset))
@@ -136,7 +136,7 @@ async fn table(signed: &Signed, cases: &[CaseSummary]) -> Shown<Markup> {
                         }
                         td.actions { a.button.small href=(format!("/handing-out/{}", case.case_id)) { (l.t("Выдать", "Hand out")) } }
                     } @else {
-                        td colspan="2" { (words::case(l, case.state())) " · " (due(l, case.state(), case.deadline.as_ref(), &today)) }
+                        td colspan="2" { (labels::case(l, case.state())) " · " (due(l, case.state(), case.deadline.as_ref(), &today)) }
                     }
                 }
             } }
@@ -177,7 +177,7 @@ async fn ask(signed: Signed, Path(id): Path<String>) -> Shown {
         h1 { (title) }
         div.panel {
             dl {
-                dt { (l.t("Дело", "Case")) } dd { a href=(format!("/cases/{id}")) { (words::number(&case.number)) } }
+                dt { (l.t("Дело", "Case")) } dd { a href=(format!("/cases/{id}")) { (labels::number(&case.number)) } }
                 dt { (l.t("Услуга", "Service")) } dd { (catalogue.service(&case.service)) }
                 dt { (l.t("Выдаётся", "To hand out")) } dd { strong { (outcome(l, &case)) } @if !case.reference.is_empty() { ": " (case.reference) }
                     " · " a href=(copy) { (l.t("Напечатать бумажный экземпляр", "Print a paper copy")) }

@@ -2,8 +2,8 @@
 
 use super::{applicant::Words, catalogue::Catalogue};
 use crate::{
-    trouble::Shown,
-    ui::{Language, time, words},
+    error::Shown,
+    ui::{Language, labels, time},
     visit::Signed,
 };
 use maud::{Markup, html};
@@ -177,7 +177,7 @@ fn who(l: Language, actor: Option<&v1::Actor>, people: &BTreeMap<String, String>
 
 /// Returns the label of a case state, given its name in a refusal's details.
 pub fn state_words(l: Language, name: &str) -> &'static str {
-    words::case(l, state(name))
+    labels::case(l, state(name))
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! signatures. It can be reprinted.
 
 use super::{WORKERS, applicant, case, catalogue::Catalogue, handing_out::is_ready, list::listed};
-use crate::{screens::prints, server::App, trouble::Shown, ui::page, visit::Signed};
+use crate::{error::Shown, screens::prints, server::App, ui::page, visit::Signed};
 use axum::{
     Router,
     extract::{Path, Query},

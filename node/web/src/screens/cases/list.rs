@@ -6,9 +6,9 @@ use super::{
     find::{Found, find, not_yet, search_box},
 };
 use crate::{
+    error::Shown,
     server::App,
-    trouble::Shown,
-    ui::{Language, page, parts::nothing, time, words},
+    ui::{Language, labels, page, parts::nothing, time},
     visit::Signed,
 };
 use axum::{
@@ -98,7 +98,7 @@ async fn lists(signed: &Signed, catalogue: &Catalogue, ask: &Ask) -> Shown<Marku
         let by = By::Office(OfficeFilter { office: office.code.clone(), state: state.into() });
         let cases = listed(signed, by, &ask.page, PAGE).await?;
         return Ok(html! {
-            h2 { (words::case(l, state)) " · " (office.name) }
+            h2 { (labels::case(l, state)) " · " (office.name) }
             (table(signed, catalogue, &cases.cases)?)
             (pages(l, &format!("/cases?state={}&page=", ask.state), &ask.page, &cases.next_page_token))
             (states(l, state))
@@ -137,7 +137,7 @@ fn states(l: Language, now: CaseState) -> Markup {
         nav.states aria-label=(l.t("Дела офиса", "The office's cases")) {
             h2 { (l.t("Все дела офиса", "All cases of the office")) }
             @for state in STATES {
-                a href=(format!("/cases?state={}", i32::from(state))) aria-current=[(state == now).then_some("page")] { (words::case(l, state)) }
+                a href=(format!("/cases?state={}", i32::from(state))) aria-current=[(state == now).then_some("page")] { (labels::case(l, state)) }
             }
         }
     }
@@ -187,11 +187,11 @@ fn table(signed: &Signed, catalogue: &Catalogue, cases: &[v1::CaseSummary]) -> S
                     tr {
                         th scope="row" { a href=(format!("/cases/{}", case.case_id)) {
                             @if case.number.is_empty() { (l.t("черновик", "draft")) " " (time::moment(case.opened_at.as_ref(), offset)) }
-                            @else { (words::number(&case.number)) }
+                            @else { (labels::number(&case.number)) }
                         } }
                         td { (case.applicant) }
                         td { (catalogue.service(&case.service)) }
-                        td { (words::case(l, case.state())) }
+                        td { (labels::case(l, case.state())) }
                         td { (due(l, case.state(), case.deadline.as_ref(), &today)) }
                     }
                 } }

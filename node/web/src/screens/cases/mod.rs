@@ -13,7 +13,7 @@ mod list;
 mod page;
 mod steps;
 
-use crate::{server::App, trouble::Shown, visit::Signed};
+use crate::{error::Shown, server::App, visit::Signed};
 use axum::Router;
 use okno_client::v1;
 use std::{collections::BTreeMap, sync::Arc};

@@ -8,17 +8,17 @@ use super::{
     offset, people, steps,
 };
 use crate::{
+    error::Shown,
     screens::{
         handover, notices, prints,
         registers::{guides, requests::told},
         requests::{self as asks, Requests},
     },
     server::App,
-    trouble::Shown,
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{act, note, waits_for_line},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -55,10 +55,10 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
     let offset = offset(&signed, &case.office);
     let guide = guides::panel(&signed, &case.service, false).await;
     let handover = handover::case::panel(&signed, &case).await;
-    let state = handover::case::refused(l, &case).unwrap_or(words::case(l, case.state()));
+    let state = handover::case::refused(l, &case).unwrap_or(labels::case(l, case.state()));
     let title = match case.number.as_str() {
         "" => l.t("Новое дело", "New case").to_owned(),
-        number => format!("{} {}", l.t("Дело", "Case"), words::number(number)),
+        number => format!("{} {}", l.t("Дело", "Case"), labels::number(number)),
     };
     let partial = events.is_none();
     let events = events.unwrap_or_else(|| history::of_steps(&case));

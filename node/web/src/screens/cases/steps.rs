@@ -6,10 +6,10 @@
 
 use super::{WORKERS, catalogue::Catalogue, history};
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::registers::requests,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language,
         parts::{Field, choice, field, request},

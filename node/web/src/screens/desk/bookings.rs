@@ -2,13 +2,13 @@
 
 use super::{frame, services, ticket};
 use crate::{
+    error::Shown,
     forms,
     screens::{address, lists::every, names, reception::service},
-    trouble::Shown,
     ui::{
-        Language,
+        Language, labels,
         parts::{act, note, nothing, request},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -159,7 +159,7 @@ fn table(l: Language, all: &[v1::Booking], services: &names::Names, today: bool,
                 @let state_now = booking.state();
                 tr {
                     th scope="row" { (time::clock(booking.slot.as_ref(), offset)) }
-                    td { @if booking.service.is_empty() { (words::purpose(l, booking.purpose())) } @else { (names::named(services, &booking.service)) } }
+                    td { @if booking.service.is_empty() { (labels::purpose(l, booking.purpose())) } @else { (names::named(services, &booking.service)) } }
                     td { (grouped(booking)) }
                     td { (state(l, state_now)) @if let Some(ticket) = &booking.ticket { " · " (ticket.number) }
                         @if booking.hindrance() != BookingHindrance::Unspecified { " · " strong { (hindered(l, booking.hindrance())) } }

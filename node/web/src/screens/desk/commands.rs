@@ -3,13 +3,13 @@
 
 use super::{name, reference, services, tickets};
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::{
         address,
         reception::{draft::Reception, people},
     },
     server::App,
-    trouble::{Shown, Trouble},
     visit::Signed,
 };
 use axum::{

@@ -18,12 +18,12 @@ pub use strip::strip;
 
 use super::{address, lists::every, names};
 use crate::{
+    error::Shown,
     server::App,
-    trouble::Shown,
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{act, note, nothing},
-        time, words,
+        time,
     },
     visit::{Signed, Visit},
 };
@@ -196,7 +196,7 @@ fn row(l: Language, ticket: &v1::Ticket, of: &Of, services: &names::Names) -> Ma
                 @if ticket.priority { " " span.tag { (l.t("льгота", "priority")) } }
                 @if !ticket.bound_window.is_empty() { " " span.tag { (l.t("к окну", "to window")) " " (ticket.bound_window) } }
             }
-            td { @if ticket.service.is_empty() { (words::purpose(l, ticket.purpose())) } @else { (names::named(services, &ticket.service)) } }
+            td { @if ticket.service.is_empty() { (labels::purpose(l, ticket.purpose())) } @else { (names::named(services, &ticket.service)) } }
             td {
                 @match ticket.back_at {
                     Some(_) => { (l.t("вернётся в", "back at")) " " (time::clock(ticket.back_at.as_ref(), of.offset)) }

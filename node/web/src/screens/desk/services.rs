@@ -2,8 +2,8 @@
 //! chosen service.
 
 use crate::{
+    error::{Shown, Trouble},
     screens::reception::{search::search, service},
-    trouble::{Shown, Trouble},
     ui::{Language, parts::nothing},
     visit::Signed,
 };

@@ -8,9 +8,9 @@ use super::{commands::work, name, services};
 use crate::{
     hall::Picture,
     ui::{
-        Language,
+        Language, labels,
         parts::{Field, act, choice, field},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -111,7 +111,7 @@ fn visitor(l: Language, ticket: &v1::Ticket, state: &str, running: Markup) -> Ma
     html! {
         p.ticket data-state=(state) {
             strong { (ticket.number) }
-            span { (words::purpose(l, ticket.purpose())) br; small { (running) } }
+            span { (labels::purpose(l, ticket.purpose())) br; small { (running) } }
         }
         @if !ticket.note.is_empty() { p.remark { (ticket.note) } }
     }

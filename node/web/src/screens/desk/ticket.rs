@@ -2,13 +2,13 @@
 
 use super::{commands::here, frame, name, reference, services, tickets};
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::{address, names},
-    trouble::{Shown, Trouble},
     ui::{
-        Language, counted,
+        Language, counted, labels,
         parts::{Field, act, field, note, request},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -82,11 +82,11 @@ async fn facts(signed: &Signed, ticket: &v1::Ticket, offset: i32) -> Shown<Marku
     Ok(html! {
         dl {
             dt { (l.t("Состояние", "State")) } dd {
-                (words::ticket(l, ticket.state()))
+                (labels::ticket(l, ticket.state()))
                 @if !ticket.window.is_empty() { ", " (l.t("окно", "window")) " " (ticket.window) }
                 @if ticket.back_at.is_some() { " " (l.t("до", "until")) " " (time::clock(ticket.back_at.as_ref(), offset)) }
             }
-            dt { (l.t("Зачем пришёл", "Purpose")) } dd { (words::purpose(l, ticket.purpose())) }
+            dt { (l.t("Зачем пришёл", "Purpose")) } dd { (labels::purpose(l, ticket.purpose())) }
             @if !ticket.service.is_empty() { dt { (l.t("Услуга", "Service")) } dd { (names::named(&services, &ticket.service)) } }
             @if !ticket.category.is_empty() { dt { (l.t("Льгота", "Priority")) } dd { (category(l, &ticket.category)) } }
             dt { (l.t("Талон взят в", "Taken at")) } dd { (time::clock(ticket.taken_at.as_ref(), offset)) }
@@ -180,7 +180,7 @@ pub async fn new(signed: Signed) -> Shown<Markup> {
                 legend { (l.t("Или другая цель", "Or another purpose")) }
                 div.buttons {
                     @for purpose in OTHERS {
-                        button.small name="purpose" value=(i32::from(purpose)) { (words::purpose(l, purpose)) }
+                        button.small name="purpose" value=(i32::from(purpose)) { (labels::purpose(l, purpose)) }
                     }
                 }
             }

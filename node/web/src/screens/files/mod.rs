@@ -5,15 +5,15 @@
 //! [`Brought`].
 //!
 //! Code map:
-//! - `brought`: a form with its files, submitted with or without the script.
+//! - `upload_form`: a form with its files, submitted with or without the script.
 //! - `pieces`: the script's chunked uploads.
-//! - `out`: downloads and page images.
+//! - `download`: downloads and page images.
 
-mod brought;
-mod out;
+mod download;
 mod pieces;
+mod upload_form;
 
-pub use brought::Brought;
+pub use upload_form::Brought;
 
 use super::address;
 use crate::{server::App, ui::Language};
@@ -41,8 +41,8 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/files/uploads/piece", post(pieces::piece))
         .route("/files/uploads/finish", post(pieces::finish))
-        .route("/files/{id}", get(out::download))
-        .route("/files/{id}/pages/{page}", get(out::picture))
+        .route("/files/{id}", get(download::download))
+        .route("/files/{id}/pages/{page}", get(download::picture))
 }
 
 /// Builds the POST route for a handler that extracts [`Brought`], with the larger body limit.

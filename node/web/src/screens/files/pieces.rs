@@ -3,8 +3,8 @@
 
 use super::plain;
 use crate::{
+    error::{Shown, Trouble},
     forms,
-    trouble::{Shown, Trouble},
     visit::Signed,
 };
 use axum::{Json, body::Bytes, extract::Query};

@@ -3,10 +3,10 @@
 
 use super::{inbox::papers, lacking, line_words};
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::cases::{WORKERS, offset},
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language,
         parts::{Field, act, field, request, waits_for_line},

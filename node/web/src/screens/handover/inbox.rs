@@ -1,12 +1,12 @@
 //! The inbox: electronic applications that are waiting for an officer, who reviews each one on its case page.
 
 use crate::{
+    error::Shown,
     screens::{
         cases::{WORKERS, catalogue::Catalogue},
         lists::every,
     },
     server::App,
-    trouble::Shown,
     ui::{Language, page, parts::nothing, time},
     visit::Signed,
 };

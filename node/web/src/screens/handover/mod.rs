@@ -10,13 +10,12 @@ mod register;
 
 use super::cases::WORKERS;
 use crate::{
+    error::{Shown, Trouble},
     forms,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
-        Language,
+        Language, labels,
         parts::{Field, field, note, request},
-        words,
     },
     visit::Signed,
 };
@@ -52,7 +51,7 @@ impl Said {
             Ok(words) => (true, words),
             Err(trouble) if trouble.status == StatusCode::UNPROCESSABLE_ENTITY => {
                 let number: String = typed.trim().chars().take(40).collect();
-                (false, format!("{}: {}", words::number(&number), explained(l, &trouble)))
+                (false, format!("{}: {}", labels::number(&number), explained(l, &trouble)))
             }
             Err(trouble) => return Err(trouble),
         };
@@ -146,7 +145,7 @@ async fn check_off(signed: &Signed, transfer_id: &str, back: Back) -> Shown<Said
         let (transfer, line) = (answer.transfer.unwrap_or_default(), answer.line.unwrap_or_default());
         format!(
             "{}: {}. {} {}, {} {}",
-            words::number(&line.case.clone().unwrap_or_default().number),
+            labels::number(&line.case.clone().unwrap_or_default().number),
             line_words(l, line.state()).to_lowercase(),
             l.t("Реестр №", "Register"),
             transfer.number,
@@ -199,5 +198,5 @@ fn lacking(l: Language, gaps: &[v1::SetGap]) -> String {
 }
 
 fn case_link(case: &v1::CaseSummary) -> Markup {
-    html! { a href=(format!("/cases/{}", case.case_id)) { @if case.number.is_empty() { "—" } @else { (words::number(&case.number)) } } }
+    html! { a href=(format!("/cases/{}", case.case_id)) { @if case.number.is_empty() { "—" } @else { (labels::number(&case.number)) } } }
 }

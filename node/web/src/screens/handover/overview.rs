@@ -3,6 +3,7 @@
 
 use super::{Back, Said, back_form, check_off, state_words, title};
 use crate::{
+    error::Shown,
     forms,
     screens::{
         address,
@@ -10,7 +11,6 @@ use crate::{
         lists::every,
     },
     server::App,
-    trouble::Shown,
     ui::{
         page,
         parts::{act, nothing},

@@ -6,6 +6,7 @@ use super::{
     title,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::{
         address,
@@ -13,11 +14,10 @@ use crate::{
         files::{self, Brought},
     },
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{Field, act, field, nothing, request},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -135,7 +135,7 @@ fn lines(signed: &Signed, transfer: &v1::Transfer, catalogue: &Catalogue, here: 
                                 td.stands {
                                     strong { (line_words(l, line.state())) } br;
                                     @match (line.state(), &line.authority_deadline) {
-                                        (TransferLineState::Out, _) if case.state() != v1::CaseState::AtAuthority => small { (words::case(l, case.state())) },
+                                        (TransferLineState::Out, _) if case.state() != v1::CaseState::AtAuthority => small { (labels::case(l, case.state())) },
                                         (TransferLineState::Out, Some(due)) => {
                                             small { (l.t("до ", "until ")) (time::day(&due.date)) }
                                             @if due.date < today { " " span.tag.late { (l.t("просрочено", "overdue")) } }
@@ -244,7 +244,7 @@ async fn put_on(signed: &Signed, id: &str, fields: &Fields, n: u32, case: &str) 
         reason: fields.reason.clone(),
     };
     let line = signed.call(request).await?.line.unwrap_or_default();
-    let number = words::number(&line.case.clone().unwrap_or_default().number);
+    let number = labels::number(&line.case.clone().unwrap_or_default().number);
     Ok(format!("{number}: {}", line_words(signed.l, line.state()).to_lowercase()))
 }
 

@@ -2,11 +2,11 @@
 
 use super::{Ask, frame, office};
 use crate::{
+    error::Shown,
     screens::{
         lists::every,
         names::{named, people, services},
     },
-    trouble::Shown,
     ui::{
         parts::{Field, field, note, nothing},
         time,

@@ -2,12 +2,12 @@
 
 use super::{Ask, frame, office};
 use crate::{
+    error::Shown,
     screens::{
         address,
         names::{named, services},
     },
-    trouble::Shown,
-    ui::{Language, counted, parts::nothing, time, words},
+    ui::{Language, counted, labels, parts::nothing, time},
     visit::Signed,
 };
 use axum::extract::Query;
@@ -45,11 +45,11 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
                 thead { tr { th { (l.t("Срок", "Due")) } th { (l.t("Дело", "Case")) } th { (l.t("Услуга", "Service")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Состояние", "State")) } } }
                 tbody { @for case in &found.cases {
                     @let due = case.deadline.clone().unwrap_or_default();
-                    @let number = if case.number.is_empty() { l.t("Открыть", "Open").to_owned() } else { words::number(&case.number) };
+                    @let number = if case.number.is_empty() { l.t("Открыть", "Open").to_owned() } else { labels::number(&case.number) };
                     tr {
                         td { (time::day(&due.date)) " " (left(l, today, &due)) }
                         th scope="row" { a href=(format!("/cases/{}", case.case_id)) { (number) } }
-                        td { (named(&services, &case.service)) } td { (case.applicant) } td { (words::case(l, case.state())) }
+                        td { (named(&services, &case.service)) } td { (case.applicant) } td { (labels::case(l, case.state())) }
                     }
                 } }
             }

@@ -5,18 +5,18 @@ mod chart;
 mod consultations;
 mod csv;
 mod deadlines;
-mod figures;
-mod machine;
-mod marks;
+mod early_warnings;
 mod now;
+mod office_server;
 mod period;
+mod ratings;
 mod reports;
-mod signs;
+mod statistics;
 
 use crate::{
+    error::Shown,
     screens::address,
     server::App,
-    trouble::Shown,
     ui::{page, parts::choice},
     visit::Signed,
 };
@@ -30,14 +30,14 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/head", get(now::show))
         .route("/head/now", get(now::part))
-        .route("/head/period", get(figures::show))
-        .route("/head/period.csv", get(figures::download))
-        .route(marks::PATH, get(marks::show))
-        .route(machine::PATH, get(machine::show))
+        .route("/head/period", get(statistics::show))
+        .route("/head/period.csv", get(statistics::download))
+        .route(ratings::PATH, get(ratings::show))
+        .route(office_server::PATH, get(office_server::show))
         .route("/head/deadlines", get(deadlines::show))
         .route("/head/consultations", get(consultations::show))
-        .route("/head/signs", get(signs::show))
-        .route("/head/signs/top", get(signs::part))
+        .route("/head/signs", get(early_warnings::show))
+        .route("/head/signs/top", get(early_warnings::part))
         .merge(reports::routes())
 }
 
@@ -80,7 +80,7 @@ async fn frame(signed: &Signed, office: &v1::Office, title: &str, content: Marku
         }
         (content)
     };
-    let signs = signs::top(&signed.visit, &office.code).await;
+    let signs = early_warnings::top(&signed.visit, &office.code).await;
     surround(signed, &office.code, title, html! { (title) " · " (office.name) }, signs, content)
 }
 
@@ -100,8 +100,8 @@ fn surround(
         ("/head/period", l.t("За период", "Of a period")),
         ("/head/deadlines", l.t("Сроки дел", "Deadlines")),
         ("/head/consultations", l.t("Консультации", "Consultations")),
-        (marks::PATH, l.t("Оценки", "Marks")),
-        (machine::PATH, l.t("Офисный сервер", "Office machine")),
+        (ratings::PATH, l.t("Оценки", "Marks")),
+        (office_server::PATH, l.t("Офисный сервер", "Office machine")),
     ];
     let common = [
         ("/head/reports", l.t("Отчёты", "Reports")),

@@ -2,13 +2,13 @@
 
 use super::{Ask, frame, office};
 use crate::{
+    error::Shown,
     screens::{
         address,
         lists::every,
         names::{Names, named, people},
     },
-    trouble::Shown,
-    ui::{Language, parts::nothing, time, words},
+    ui::{Language, labels, parts::nothing, time},
     visit::{Signed, Visit},
 };
 use axum::extract::Query;
@@ -118,7 +118,7 @@ impl Now<'_> {
                     dd.more { (l.t("перерыв: ", "on a break: ")) (count(|desk| desk.state() == DeskState::Break)) }
                     @if lost > 0 { dd.more.bad { (l.t("без компьютера: ", "without a computer: ")) (lost) } } }
                 div { dt { (l.t("Обслужено сегодня", "Served today")) } dd { (all.served) }
-                    dd.more { (l.t("ждали в среднем, мин: ", "average wait, min: ")) (super::figures::minutes(l, all.wait_average_ms)) } }
+                    dd.more { (l.t("ждали в среднем, мин: ", "average wait, min: ")) (super::statistics::minutes(l, all.wait_average_ms)) } }
             }
         }
     }
@@ -129,7 +129,7 @@ impl Now<'_> {
             table {
                 thead { tr { th { (l.t("Талон", "Ticket")) } th { (l.t("Зачем", "Purpose")) } th { (l.t("Взят в", "Taken at")) } th { (l.t("Ждёт, мин:с", "Waits, min:s")) } } }
                 tbody { @for ticket in late {
-                    tr { th scope="row" { (ticket.number) } td { (words::purpose(l, ticket.purpose())) }
+                    tr { th scope="row" { (ticket.number) } td { (labels::purpose(l, ticket.purpose())) }
                         td { (self.clock(ticket.taken_at.as_ref())) } td { (time::running(ticket.waits_from.as_ref())) } }
                 } }
             }
@@ -192,7 +192,7 @@ impl Now<'_> {
                     @let tally = self.today.officers.get(id).copied().unwrap_or_default();
                     @let windows: Vec<&str> = at_work.clone().filter(|desk| desk.officer == id).map(|desk| desk.window.as_str()).collect();
                     tr { th scope="row" { (named(&self.people, id)) } td { (windows.join(", ")) }
-                        td.number { (tally.served) } td.number { (super::figures::minutes(l, tally.service_average_ms)) } }
+                        td.number { (tally.served) } td.number { (super::statistics::minutes(l, tally.service_average_ms)) } }
                 } }
             }
         }
@@ -201,5 +201,5 @@ impl Now<'_> {
 
 fn visitor(l: Language, ticket: &v1::Ticket) -> Markup {
     let since = if ticket.state() == TicketState::Called { &ticket.called_at } else { &ticket.begun_at };
-    html! { strong { (ticket.number) } " " (words::ticket(l, ticket.state()).to_lowercase()) " " (time::running(since.as_ref())) }
+    html! { strong { (ticket.number) } " " (labels::ticket(l, ticket.state()).to_lowercase()) " " (time::running(since.as_ref())) }
 }

@@ -3,8 +3,8 @@
 
 use super::{Place, keys, screen, tile};
 use crate::{
+    error::Shown,
     server::App,
-    trouble::Shown,
     ui::{Language, parts::request},
     visit::Device,
 };

@@ -7,14 +7,14 @@
 mod choose;
 mod hours;
 mod keys;
-mod mark;
-mod sorry;
+mod rating;
+mod refusal;
 mod ticket;
 
 use crate::{
+    error::{Shown, Trouble},
     server::App,
-    trouble::{Shown, Trouble},
-    ui::{Language, page, parts::request, time, words},
+    ui::{Language, labels, page, parts::request, time},
     visit::Device,
 };
 use axum::{
@@ -33,7 +33,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/kiosk/over", get(over))
         .route("/kiosk/setup", get(setup).post(set_up))
         .merge(choose::routes())
-        .merge(mark::routes())
+        .merge(rating::routes())
         .merge(ticket::routes())
 }
 
@@ -124,11 +124,11 @@ async fn begin(device: Device) -> Shown<Markup> {
     let l = device.l;
     let place = Place::of(&device).await?;
     if !hours::is_open(&place.open_days, time::now(place.office.utc_offset_minutes)) {
-        return Ok(sorry::closed(l, &place));
+        return Ok(refusal::closed(l, &place));
     }
     let purpose = |purpose: VisitPurpose, more: &str| {
         html! {
-            button.tile name="purpose" value=(i32::from(purpose)) { (tile(words::purpose(l, purpose), more)) }
+            button.tile name="purpose" value=(i32::from(purpose)) { (tile(labels::purpose(l, purpose), more)) }
         }
     };
     let content = html! {
@@ -143,7 +143,7 @@ async fn begin(device: Device) -> Shown<Markup> {
         (place.form(html! {
             div.tiles data-back="/kiosk/over" data-after=(if l == Language::Russian { 300 } else { 60 }) {
                 a.tile.first href="/kiosk/services" {
-                    (tile(words::purpose(l, VisitPurpose::Apply), l.t("Паспорт, регистрация, пособия и другие услуги", "Passport, registration, benefits and other services")))
+                    (tile(labels::purpose(l, VisitPurpose::Apply), l.t("Паспорт, регистрация, пособия и другие услуги", "Passport, registration, benefits and other services")))
                 }
                 (purpose(VisitPurpose::CollectResult, l.t("Готовый документ или письмо", "A finished document or a letter")))
                 (purpose(VisitPurpose::AskStatus, l.t("Пригодится расписка", "Your receipt will help")))
@@ -152,7 +152,7 @@ async fn begin(device: Device) -> Shown<Markup> {
                     (tile(l.t("У меня запись", "I have an appointment"), l.t("Понадобится код из шести цифр", "You need its code of six digits")))
                 }
                 @if !device.visit.is_alone() {
-                    a.tile.second.rate href=(mark::PATH) {
+                    a.tile.second.rate href=(rating::PATH) {
                         (tile(l.t("Оценить услугу", "Rate a service"), l.t("Понадобится расписка", "You need your receipt")))
                     }
                 }

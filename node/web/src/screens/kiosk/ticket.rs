@@ -1,13 +1,13 @@
 //! Issues a ticket to a walk-in visitor or for an appointment, displays it in large type and prints it on an
 //! 80 mm roll.
 
-use super::{choose::text, frame, keys, office, prints, screen, sorry};
+use super::{choose::text, frame, keys, office, prints, refusal, screen};
 use crate::{
+    error::Shown,
     forms,
     screens::prints::sheet,
     server::App,
-    trouble::Shown,
-    ui::{Language, counted, parts::request, time, words},
+    ui::{Language, counted, labels, parts::request, time},
     visit::Device,
 };
 use axum::{
@@ -26,7 +26,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/kiosk/ticket", get(show).post(take))
         .route("/kiosk/given", get(given))
         .route("/kiosk/booking", get(booking).post(check_in))
-        .route("/kiosk/sorry", get(sorry::show))
+        .route("/kiosk/sorry", get(refusal::show))
 }
 
 #[derive(Deserialize)]
@@ -120,7 +120,7 @@ fn then(answer: Shown<(Option<v1::Ticket>, u32)>) -> Shown {
             let given = Given { number, ahead: None };
             format!("/kiosk/given?{}", serde_urlencoded::to_string(given).unwrap_or_default())
         }
-        Err(trouble) => sorry::address(&trouble).ok_or(trouble)?,
+        Err(trouble) => refusal::address(&trouble).ok_or(trouble)?,
     };
     Ok(Redirect::to(&to).into_response())
 }
@@ -199,7 +199,7 @@ async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: b
     let l = device.l;
     let office = office(device)?;
     let service = match ticket.service.as_str() {
-        "" => words::purpose(l, ticket.purpose()).to_owned(),
+        "" => labels::purpose(l, ticket.purpose()).to_owned(),
         code => {
             let request = v1::GetServiceRequest { code: code.to_owned(), ..Default::default() };
             let service = device.call(request).await?.service.unwrap_or_default();

@@ -3,16 +3,16 @@
 //!
 //! If the region sends no notices, the pages do not mention them.
 
-mod words;
+mod labels;
 
 use super::reception::{
     draft::Fields,
     people::{self, REPRESENTATIVE},
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language,
         parts::{Field, field, note, request},
@@ -170,13 +170,13 @@ pub fn section(l: Language, case: &v1::Case, told: &v1::ListCaseNoticesResponse,
 }
 
 fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Markup {
-    let (class, fate) = words::fate(l, notice);
+    let (class, fate) = labels::fate(l, notice);
     html! {
         tr data-state=(notice.state) data-way=(notice.way) {
             th scope="row" {
-                @if notice.text.is_empty() { (words::occasion(l, &notice.occasion)) } @else {
+                @if notice.text.is_empty() { (labels::occasion(l, &notice.occasion)) } @else {
                     details {
-                        summary { (words::occasion(l, &notice.occasion)) }
+                        summary { (labels::occasion(l, &notice.occasion)) }
                         @if !notice.subject.is_empty() { p.said { strong { (notice.subject) } } }
                         p.said { (notice.text) }
                     }
@@ -186,7 +186,7 @@ fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Markup {
             td {
                 span class=(format!("tag {class}")) { (fate) } " "
                 small.date { (time::moment(notice.waits_until.as_ref().or(notice.state_since.as_ref()), offset)) }
-                @if let Some(why) = words::why(l, notice) { br; small { (why) } }
+                @if let Some(why) = labels::why(l, notice) { br; small { (why) } }
                 @if !notice.detail.is_empty() { br; small.detail { (notice.detail) } }
             }
         }

@@ -1,18 +1,18 @@
 //! Pages for an office that has its own office server (R-R8, R-R10; `docs/clerk/offline.md`).
 //!
-//! - `notice`: the link status banner above every page.
+//! - `banner`: the link status banner above every page.
 //! - `instead`: the fallback for pages that cannot be served.
 //! - `tasks`: conflicts between the office's offline decisions and the cluster's.
 //! - `machine`: the server's status, and retiring it.
 
-mod instead;
-pub mod machine;
-pub mod notice;
+pub mod banner;
+mod fallback;
+pub mod office_server;
 mod tasks;
 
-pub use instead::instead;
+pub use fallback::instead;
 
-use crate::{server::App, trouble::Shown, visit::Signed};
+use crate::{error::Shown, server::App, visit::Signed};
 use axum::{
     Router,
     routing::{get, post},
@@ -25,7 +25,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route(tasks::PATH, get(tasks::show))
         .route("/tasks/close", post(tasks::close))
-        .route("/machine/give-up", post(machine::give_up))
+        .route("/machine/give-up", post(office_server::give_up))
 }
 
 /// The query parameters of the task list.

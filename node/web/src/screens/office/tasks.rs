@@ -3,13 +3,13 @@
 
 use super::{Ask, office};
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::{address, cases::WORKERS},
-    trouble::{Shown, Trouble},
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{Field, field, note, nothing, request},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -62,7 +62,7 @@ fn card(l: Language, office: &v1::Office, task: &v1::OfficeTask) -> Markup {
                 @if task.stands { span.tag { (l.t("сделанное в офисе в силе", "what the office did stands")) } }
                 @else { span.tag.bad { (l.t("сделанное в офисе не вступило в силу", "what the office did is not in force")) } }
                 @if !task.case_id.is_empty() {
-                    " " a href=(format!("/cases/{}", task.case_id)) { (l.t("Дело ", "Case ")) (words::number(&task.case_number)) }
+                    " " a href=(format!("/cases/{}", task.case_id)) { (l.t("Дело ", "Case ")) (labels::number(&task.case_number)) }
                 }
                 " " small { (time::moment(task.done_at.as_ref(), office.utc_offset_minutes)) @if !task.done_by.is_empty() { ", " (task.done_by) } }
             }

@@ -3,10 +3,10 @@
 
 use super::{WORKERS, own, printing, sheet};
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::files::{self, Brought},
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language,
         parts::{Field, act, choice, field, note, request},

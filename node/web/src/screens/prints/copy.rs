@@ -3,13 +3,12 @@
 
 use super::{WORKERS, own, printing};
 use crate::{
+    error::{Shown, Trouble},
     forms,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
-        page,
+        labels, page,
         parts::{Field, field, nothing, request},
-        words,
     },
     visit::Signed,
 };
@@ -93,7 +92,7 @@ async fn ask(signed: Signed, Path(id): Path<String>, Query(told): Query<Told>) -
     let title = l.t("Бумажный экземпляр", "Paper copy");
     let content = html! {
         h1 { (title) }
-        p.subject { a href=(page) { (l.t("Дело ", "Case ")) (words::number(&case.number)) } " · " (case.service_name) }
+        p.subject { a href=(page) { (l.t("Дело ", "Case ")) (labels::number(&case.number)) } " · " (case.service_name) }
         @if originals.is_empty() {
             (nothing(l.t(
                 "Электронных документов по делу не поступало. Файл результата добавляют на странице дела.",

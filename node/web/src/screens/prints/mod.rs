@@ -16,8 +16,8 @@ pub use case::{beside_receipt, kept_once, list, section};
 use super::address;
 use crate::{
     assets,
+    error::Shown,
     server::App,
-    trouble::Shown,
     ui::{Language, page},
     visit::Signed,
 };

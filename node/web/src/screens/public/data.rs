@@ -1,6 +1,6 @@
 //! Renders the public data as JSON. Third-party programs read it, so fields may only be added.
 
-use super::{month_name, pages::clock, shelf::Part};
+use super::{cache::Part, month_name, pages::clock};
 use okno_client::v1;
 use serde_json::{Map, Value, json};
 

@@ -7,14 +7,14 @@
 //! A response depends only on its URL: no cookie is read or set, and the language is a query parameter. Any
 //! intermediate cache may therefore store it.
 
+mod cache;
 mod data;
 mod limit;
 mod pages;
-mod shelf;
 
 use crate::{
+    error::{Shown, Trouble},
     server::{App, Remote},
-    trouble::{Shown, Trouble},
     ui::{Language, time},
 };
 use axum::{
@@ -23,12 +23,12 @@ use axum::{
     response::{IntoResponse, Response},
     routing::get,
 };
+use cache::{Part, Shelf};
 use http::{HeaderValue, StatusCode, header, request::Parts};
 use jiff::{ToSpan, civil::Date};
 use limit::Limit;
 use okno_client::v1::GetPublicationResponse;
 use serde::Deserialize;
-use shelf::{Part, Shelf};
 use std::{sync::Arc, time::Instant};
 
 /// The number of months for which statistics are published, including the current one.

@@ -13,10 +13,10 @@ use super::{
     service, visits,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::notices,
     screens::scans::case,
-    trouble::{Shown, Trouble},
     ui::{Language, time},
 };
 use axum::{

@@ -11,7 +11,7 @@ use super::{
     service, visits,
 };
 use crate::{
-    trouble::Shown,
+    error::Shown,
     ui::{
         Language,
         parts::{Field, choice, field},

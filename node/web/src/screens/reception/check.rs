@@ -4,17 +4,18 @@ use super::{
     applicant::{self, ROWS},
     documents,
     draft::{Fields, Reception},
+    parse,
     people::{self, KINDS, REPRESENTATIVE},
     scans::{self, Scans},
-    service, typed, visits,
+    service, visits,
 };
 use crate::{
+    error::Shown,
     screens::notices,
-    trouble::Shown,
     ui::{
-        Language,
+        Language, labels,
         parts::{Field, field},
-        time, words,
+        time,
     },
 };
 use axum::response::{IntoResponse, Redirect};
@@ -170,18 +171,18 @@ async fn others(
     let l = reception.l;
     let number = |case: &v1::CaseSummary| match case.number.as_str() {
         "" => l.t("открыть", "open").to_owned(),
-        number => words::number(number),
+        number => labels::number(number),
     };
     Ok(found
         .into_values()
-        .map(|case| (case.case_id.clone(), number(&case), words::case(l, case.state())))
+        .map(|case| (case.case_id.clone(), number(&case), labels::case(l, case.state())))
         .collect())
 }
 
 /// Returns warnings that do not block acceptance: an expired passport or power of attorney, or a missing
 /// phone number.
 fn warnings(l: Language, fields: &Fields, today: Date) -> Vec<&'static str> {
-    let day = |name: &str| typed::date(fields.get(name), today);
+    let day = |name: &str| parse::date(fields.get(name), today);
     let passport = fields.get("document_kind") == "passport";
     let over = passport
         && day("birth_date")

@@ -3,12 +3,13 @@
 
 use super::{
     draft::{Fields, Reception, Sent},
+    parse,
     people::{self, REPRESENTATIVE, Wrong},
     scans::{self, Scans},
-    service, typed,
+    service,
 };
 use crate::{
-    trouble::Shown,
+    error::Shown,
     ui::{Language, counted},
 };
 use axum::{
@@ -49,7 +50,7 @@ impl Row {
     /// Formats the row's details, e.g. `оригинал, 2 листа, 4512 123456`.
     pub fn details(&self, l: Language) -> String {
         let form = if self.copy { DocumentForm::Copy } else { DocumentForm::Original };
-        let count = typed::digits(&self.sheets).and_then(|digits| digits.parse().ok()).unwrap_or(1);
+        let count = parse::digits(&self.sheets).and_then(|digits| digits.parse().ok()).unwrap_or(1);
         let parts = [form_words(l, form).to_owned(), sheets(l, count), self.reference.clone()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
     }
@@ -133,7 +134,7 @@ pub fn taken(l: Language, rows: &[Row]) -> Result<Vec<v1::AddDocumentRequest>, W
         let sheets = if row.sheets.is_empty() {
             Some(1)
         } else {
-            typed::digits(&row.sheets).and_then(|digits| digits.parse().ok())
+            parse::digits(&row.sheets).and_then(|digits| digits.parse().ok())
         };
         if !sheets.is_some_and(|sheets| (1..=SHEETS_MAX).contains(&sheets)) {
             wrong.insert(

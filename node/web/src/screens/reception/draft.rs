@@ -9,10 +9,10 @@
 //! - After the acceptance only the case id remains, so a repeated attempt finds its receipt.
 
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::desk,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{Language, parts::request},
     visit::{Instead, Signed},
 };

@@ -18,17 +18,17 @@ mod check;
 pub mod countries;
 pub mod documents;
 pub mod draft;
+pub mod parse;
 pub mod people;
 mod receipt;
 mod scans;
 pub mod search;
 pub mod service;
-pub mod typed;
 mod visits;
 
 use crate::{
+    error::{Shown, Trouble},
     server::App,
-    trouble::{Shown, Trouble},
     ui::{page, time},
 };
 use axum::{

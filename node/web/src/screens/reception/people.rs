@@ -3,7 +3,7 @@
 //! All kinds of applicant share one set of field names. A representative's fields have the same names with
 //! the prefix `rep_`.
 
-use super::{countries, draft::Fields, typed};
+use super::{countries, draft::Fields, parse};
 use crate::ui::{Language, time};
 use jiff::{ToSpan, civil::Date};
 use okno_client::v1::{self, ReceiverKind, applicant::Kind};
@@ -75,7 +75,7 @@ pub fn read(l: Language, fields: &Fields, today: Date) -> Result<v1::Applicant, 
         form.prefix = REPRESENTATIVE;
         let representative = v1::AuthorisedRepresentative {
             name: form.name(true),
-            snils: form.number("snils", typed::snils),
+            snils: form.number("snils", parse::snils),
             identity: form.identity(),
             authority: form.authority(),
             contact: form.contact(),
@@ -98,7 +98,7 @@ struct Form<'a> {
 
 impl Form<'_> {
     fn text(&self, name: &str) -> String {
-        typed::plain(self.fields.get(&format!("{}{name}", self.prefix)))
+        parse::plain(self.fields.get(&format!("{}{name}", self.prefix)))
     }
 
     fn is_wrong(&mut self, name: &str) {
@@ -131,7 +131,7 @@ impl Form<'_> {
         if text.is_empty() {
             return text;
         }
-        match typed::date(&text, latest).filter(|date| *date <= latest) {
+        match parse::date(&text, latest).filter(|date| *date <= latest) {
             Some(date) => date.to_string(),
             None => {
                 self.is_wrong(name);
@@ -144,7 +144,7 @@ impl Form<'_> {
         match kind {
             "foreign_person" => Kind::ForeignPerson(v1::ForeignPerson {
                 identity: self.identity(),
-                snils: self.number("snils", typed::snils),
+                snils: self.number("snils", parse::snils),
                 name: self.name(true),
                 birth_date: self.date("birth_date", self.today),
                 birth_place: self.text("birth_place"),
@@ -154,8 +154,8 @@ impl Form<'_> {
             "sole_trader" => {
                 self.needed("inn");
                 Kind::SoleTrader(v1::SoleTrader {
-                    inn: self.number("inn", typed::inn_of_person),
-                    ogrnip: self.number("ogrnip", typed::ogrnip),
+                    inn: self.number("inn", parse::inn_of_person),
+                    ogrnip: self.number("ogrnip", parse::ogrnip),
                     name: self.name(true),
                     contact: self.contact(),
                 })
@@ -163,10 +163,10 @@ impl Form<'_> {
             "legal_entity" => {
                 self.needed("inn");
                 Kind::LegalEntity(v1::LegalEntity {
-                    inn: self.number("inn", typed::inn_of_entity),
+                    inn: self.number("inn", parse::inn_of_entity),
                     name: self.needed("organisation"),
-                    kpp: self.number("kpp", typed::kpp),
-                    ogrn: self.number("ogrn", typed::ogrn),
+                    kpp: self.number("kpp", parse::kpp),
+                    ogrn: self.number("ogrn", parse::ogrn),
                     head: self.name(false),
                     head_position: self.text("position"),
                     contact: self.contact(),
@@ -194,8 +194,8 @@ impl Form<'_> {
                 }
                 Kind::Person(v1::Person {
                     identity,
-                    snils: self.number("snils", typed::snils),
-                    inn: self.number("inn", typed::inn_of_person),
+                    snils: self.number("snils", parse::snils),
+                    inn: self.number("inn", parse::inn_of_person),
                     name: self.name(true),
                     birth_date: self.date("birth_date", youngest),
                     birth_place: self.text("birth_place"),
@@ -214,7 +214,7 @@ impl Form<'_> {
         if let (Ok(whole), true) = (words.try_into(), names[1].is_empty() && names[2].is_empty()) {
             names = whole;
         }
-        let [last_name, first_name, middle_name] = names.map(|name| typed::name(&name));
+        let [last_name, first_name, middle_name] = names.map(|name| parse::name(&name));
         Some(v1::PersonName { last_name, first_name, middle_name })
     }
 
@@ -227,7 +227,7 @@ impl Form<'_> {
             kind if kind.is_empty() => "passport".to_owned(),
             kind => kind,
         };
-        let (series, number) = typed::document(&kind, &text).unwrap_or_else(|| {
+        let (series, number) = parse::document(&kind, &text).unwrap_or_else(|| {
             self.is_wrong("document");
             (String::new(), text)
         });
@@ -246,8 +246,8 @@ impl Form<'_> {
 
     fn contact(&mut self) -> Option<v1::Contact> {
         Some(v1::Contact {
-            phone: self.number("phone", typed::phone),
-            email: self.number("email", typed::email),
+            phone: self.number("phone", parse::phone),
+            email: self.number("email", parse::email),
             address: self.text("address"),
         })
     }
@@ -400,7 +400,7 @@ fn put_authority(fields: &mut Fields, authority: Option<&v1::PowerOfAttorney>) {
 
 fn put_contact(fields: &mut Fields, contact: Option<&v1::Contact>) {
     let Some(contact) = contact else { return };
-    fields.set("phone", typed::grouped_phone(&contact.phone));
+    fields.set("phone", parse::grouped_phone(&contact.phone));
     fields.set("email", &contact.email);
     fields.set("address", &contact.address);
 }

@@ -3,9 +3,9 @@
 
 use super::{draft::Reception, people, visits};
 use crate::{
+    error::{Shown, Trouble},
     screens::{handover, prints},
-    trouble::{Shown, Trouble},
-    ui::{page, parts::request, words},
+    ui::{labels, page, parts::request},
     visit::Signed,
 };
 use axum::{
@@ -49,7 +49,7 @@ pub async fn show(signed: Signed, Path(id): Path<String>, Query(ask): Query<Ask>
     let content = html! {
         h1.unseen { (title) }
         div.after.unprinted {
-            p.note.good role="status" { (l.t("Документы приняты, дело ", "Taken in, case ")) strong { (words::number(&case.number)) } }
+            p.note.good role="status" { (l.t("Документы приняты, дело ", "Taken in, case ")) strong { (labels::number(&case.number)) } }
             div.onward {
                 (prints::button(l.t("Напечатать расписку", "Print the receipt")))
                 (prints::beside_receipt(l, &id))

@@ -4,6 +4,7 @@
 
 use super::{documents, draft::Reception, service};
 use crate::{
+    error::{Shown, Trouble},
     screens::{
         address,
         files::{self, Brought, SCANS},
@@ -13,7 +14,6 @@ use crate::{
             view::{self, Editor},
         },
     },
-    trouble::{Shown, Trouble},
     ui::page,
 };
 use axum::{

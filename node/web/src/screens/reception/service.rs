@@ -8,10 +8,10 @@ use super::{
     search::search,
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::address,
     screens::registers::guides,
-    trouble::{Shown, Trouble},
     ui::{
         Language, counted,
         parts::{note, nothing},

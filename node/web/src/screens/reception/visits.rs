@@ -2,12 +2,12 @@
 
 use super::{
     draft::Fields,
+    parse,
     people::{self, REPRESENTATIVE},
-    typed,
 };
 use crate::{
-    trouble::Shown,
-    ui::{Language, time, words},
+    error::Shown,
+    ui::{Language, labels, time},
     visit::Signed,
 };
 use axum::{
@@ -58,13 +58,13 @@ pub fn is_open(state: CaseState) -> bool {
 /// Normalises an identifying number for a lookup. Returns `None` if it is not complete yet.
 fn whole(name: &str, text: &str) -> Option<String> {
     match name {
-        "snils" => typed::snils(text),
-        "inn" => typed::inn_of_person(text).or_else(|| typed::inn_of_entity(text)),
+        "snils" => parse::snils(text),
+        "inn" => parse::inn_of_person(text).or_else(|| parse::inn_of_entity(text)),
         // Digits alone must be a Russian passport, which has ten. Other documents have letters and no fixed
         // length.
-        _ => match typed::digits(text) {
+        _ => match parse::digits(text) {
             Some(digits) => (digits.len() == 10).then_some(digits),
-            None => typed::document("other", text).map(|(series, number)| format!("{series}{number}")),
+            None => parse::document("other", text).map(|(series, number)| format!("{series}{number}")),
         },
     }
 }
@@ -147,7 +147,7 @@ pub fn source(signed: &Signed, case: &v1::Case) -> String {
     let offset = signed.office().map(|office| office.utc_offset_minutes).unwrap_or_default();
     let moment = time::moment(case.opened_at.as_ref(), offset);
     let day = moment.split(' ').next().unwrap_or_default();
-    format!("{} {} {day}", words::number(&case.number), signed.l.t("от", "of")).trim().to_owned()
+    format!("{} {} {day}", labels::number(&case.number), signed.l.t("от", "of")).trim().to_owned()
 }
 
 /// Returns the prefilled fields that have not been edited since. An empty `prefix` selects the applicant's

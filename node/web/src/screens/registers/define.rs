@@ -3,10 +3,10 @@
 
 use super::{KEEPERS, Sent, beside, registers};
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::names,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
         Language, page,
         parts::{Field, field, note, request},

@@ -2,10 +2,10 @@
 
 use super::{Ask, Sent, WORKERS, beside, listing, public, registers, shown};
 use crate::{
+    error::Shown,
     forms,
     screens::names,
     server::App,
-    trouble::Shown,
     ui::{
         Language, page,
         parts::{Field, field, note, request},

@@ -3,10 +3,10 @@
 
 use super::{KEEPERS, Sent, WORKERS, beside, further, search};
 use crate::{
+    error::Shown,
     forms,
     screens::{address, names},
     server::App,
-    trouble::Shown,
     ui::{
         Language, page,
         parts::{note, nothing, request},

@@ -8,9 +8,9 @@ mod public;
 pub mod requests;
 
 use crate::{
+    error::Trouble,
     screens::address,
     server::App,
-    trouble::Trouble,
     ui::{Language, parts::nothing, time},
 };
 use axum::Router;

@@ -2,8 +2,8 @@
 
 use super::{Ask, listing, registers};
 use crate::{
+    error::{Shown, Trouble},
     server::App,
-    trouble::{Shown, Trouble},
     ui::{Language, page},
     visit::Visit,
 };

@@ -3,13 +3,13 @@
 
 use super::{Ask, WORKERS, further};
 use crate::{
+    error::{Shown, Trouble},
     screens::names,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{Field, field, nothing},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -138,7 +138,7 @@ async fn waiting(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
                 thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Куда", "To")) } th { (l.t("О чём", "About")) } th { (l.t("Отправлен", "Sent")) } th { (l.t("Ждём до", "Expected by")) } } }
                 tbody { @for one in &waiting { @if let Some(asked) = &one.request { tr {
                     th scope="row" {
-                        a href=(format!("/cases/{}", one.case_id)) { span.unseen { (l.t("Дело ", "Case ")) } (words::number(&one.case_number)) }
+                        a href=(format!("/cases/{}", one.case_id)) { span.unseen { (l.t("Дело ", "Case ")) } (labels::number(&one.case_number)) }
                         br; small { (names::named(&services, &one.service)) }
                     }
                     td { (asked.authority) }

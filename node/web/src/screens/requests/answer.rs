@@ -2,16 +2,16 @@
 
 use super::{Asked, advice, hidden, is_awaited, money, tag};
 use crate::{
+    error::{Shown, Trouble},
     screens::{
         address,
         cases::{self, WORKERS},
         files,
     },
-    trouble::{Shown, Trouble},
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{act, note},
-        time, words,
+        time,
     },
     visit::{Signed, Visit},
 };
@@ -40,7 +40,7 @@ pub(super) async fn show(
     let follow = format!("/cases/{id}/answers/{number}/part?offset={offset}&letter={}", asked.letter);
     let content = html! {
         h1 { (request.title) @if told.page > 1 { (l.t(", страница ", ", page ")) (told.page) } }
-        p.subject { a #back href=(format!("/cases/{id}")) { (l.t("← К делу", "← To the case")) " " (words::number(&case.number)) } }
+        p.subject { a #back href=(format!("/cases/{id}")) { (l.t("← К делу", "← To the case")) " " (labels::number(&case.number)) } }
         div.columns.case {
             div #answer data-follow=(follow) { (part(&signed.visit, &id, &told, offset)) }
             @if !request.letter { section #question.panel {

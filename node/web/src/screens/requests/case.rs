@@ -3,7 +3,7 @@
 
 use super::{Asked, advice, tag};
 use crate::{
-    trouble::Shown,
+    error::Shown,
     ui::{Language, parts::request, time},
     visit::{Signed, Visit},
 };

@@ -2,8 +2,8 @@
 //! case and validated while the officer types.
 
 use crate::{
+    error::{Shown, Trouble},
     screens::cases::WORKERS,
-    trouble::{Shown, Trouble},
     ui::{
         Language, page,
         parts::{Field, choice, field, note, request},

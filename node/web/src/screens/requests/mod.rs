@@ -16,9 +16,9 @@ pub use case::{Requests, load, section};
 
 use super::cases::WORKERS;
 use crate::{
+    error::{Shown, Trouble},
     forms,
     server::App,
-    trouble::{Shown, Trouble},
     ui::{Language, time},
     visit::Signed,
 };

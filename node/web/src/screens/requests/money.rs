@@ -3,9 +3,9 @@
 
 use super::hidden;
 use crate::{
+    error::Shown,
     forms,
     screens::{cases::WORKERS, prints},
-    trouble::Shown,
     ui::{Language, parts::act, time},
     visit::Signed,
 };

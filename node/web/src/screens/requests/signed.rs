@@ -2,9 +2,9 @@
 //! displayed, signed and sent together with the signature.
 
 use crate::{
+    error::Shown,
     forms,
     screens::{cases::WORKERS, files::Brought, signing},
-    trouble::Shown,
     ui::page,
     visit::Signed,
 };

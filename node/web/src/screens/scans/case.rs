@@ -6,6 +6,7 @@ use super::{
     view::{self, Editor},
 };
 use crate::{
+    error::{Shown, Trouble},
     forms,
     screens::{
         address,
@@ -14,11 +15,10 @@ use crate::{
         signing,
     },
     server::App,
-    trouble::{Shown, Trouble},
     ui::{
-        Language, page,
+        Language, labels, page,
         parts::{act, note, request},
-        time, words,
+        time,
     },
     visit::Signed,
 };
@@ -137,7 +137,7 @@ async fn show(
         None => String::new(),
     };
     let content = html! {
-        p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) " " (words::number(&case.number)) } }
+        p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) " " (labels::number(&case.number)) } }
         h1 { (title) }
         @if !asked.lost.is_empty() && case.state() == CaseState::Draft {
             (note(l, false, l.t("Скан из приёма не удалось приложить: он слишком велик или загружен больше недели назад. Дело открыто, но ещё не принято. Загрузите скан заново и примите документы на странице дела.", "The reception's scan could not be attached: it is too large, or was uploaded more than a week ago. The case is opened and not accepted yet. Upload the scan again and accept the case on its page.")))

@@ -1,8 +1,8 @@
 //! The edits that a form can make to a scan, shared by cases and receptions.
 
 use crate::{
+    error::{Shown, Trouble},
     screens::files::{Brought, SIGNATURE},
-    trouble::{Shown, Trouble},
     ui::Language,
 };
 use okno_client::v1::{self, FileRef, Scan, ScanPage};

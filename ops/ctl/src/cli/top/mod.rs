@@ -6,7 +6,7 @@
 mod model;
 mod screen;
 
-use super::{Failure, Session, alarms, every, output};
+use super::{Failure, Session, alarms, fan_out, output};
 use clap::Args;
 use futures::future::join;
 use model::{Moment, Said, View};
@@ -103,8 +103,8 @@ async fn follow(
 /// Samples the status, metrics, health and alarms of every endpoint.
 async fn look(session: &Session, begun: Instant) -> Moment {
     let (statuses, (figures, healths)) = join(
-        every::ask(session, GetStatusRequest {}),
-        join(every::ask(session, GetMetricsRequest {}), every::ask(session, GetHealthRequest {})),
+        fan_out::ask(session, GetStatusRequest {}),
+        join(fan_out::ask(session, GetMetricsRequest {}), fan_out::ask(session, GetHealthRequest {})),
     )
     .await;
     let at = begun.elapsed().as_secs_f64();

@@ -2,8 +2,8 @@
 //! encrypted for the backup recipients, so a restore needs no node's key.
 
 use super::{
-    named,
-    shelf::{Lies, Line, Shelf},
+    partition::{Lies, Line, Shelf},
+    referenced,
 };
 use crate::backup::{
     BackupError,
@@ -46,7 +46,7 @@ impl Copier<'_> {
         let begun = Instant::now();
         for first in 0..=u8::MAX {
             let named: Vec<(Id, u64)> =
-                named::on_shelf(view, first)?.into_iter().map(|id| (id, index)).collect();
+                referenced::on_shelf(view, first)?.into_iter().map(|id| (id, index)).collect();
             if !named.is_empty() {
                 let shelf = self.shelf(first);
                 for batch in note(&shelf, &named)?.chunks(BATCH).take_while(|_| begun.elapsed() < within) {

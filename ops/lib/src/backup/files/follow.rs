@@ -7,7 +7,7 @@
 
 use super::{
     copy::{Copier, note},
-    named,
+    referenced,
 };
 use crate::backup::{
     BackupError,
@@ -63,7 +63,7 @@ impl Follower {
         self.read_on(&view)?;
         let mut shelves: BTreeMap<u8, Vec<(Id, u64)>> = BTreeMap::new();
         for (id, at) in std::mem::take(&mut self.waiting) {
-            if at > backup && named::is(&view, &id)? {
+            if at > backup && referenced::is(&view, &id)? {
                 shelves.entry(id[0]).or_default().push((id, at));
             }
         }
@@ -90,7 +90,7 @@ impl Follower {
             let Some(last) = rows.last() else { break };
             self.read = last.index;
             for row in rows {
-                if let Some(id) = row.entity.as_ref().and_then(named::id_of) {
+                if let Some(id) = row.entity.as_ref().and_then(referenced::id_of) {
                     self.waiting.entry(id).or_insert(row.index);
                 }
             }

@@ -1,11 +1,11 @@
 //! Backup of the files that are stored outside the Raft log: scans, signatures and printed forms. Each file
 //! is stored once on the target and shared by all backups and the archive.
 //!
-//! - `shelf`: the on-disk layout, and the index of each partition.
+//! - `partition`: the on-disk layout, and the index of each partition.
 //! - [`copy`]: copying files to the target during a backup.
 //! - [`follow`]: copying new files between backups, by following the journal.
-//! - [`care`]: pruning, scrubbing and verification.
-//! - [`named`]: finding the files that a state references.
+//! - [`maintenance`]: pruning, scrubbing and verification.
+//! - [`referenced`]: finding the files that a state references.
 //!
 //! Manifests do not list these files, because there are millions. A backup's database determines which ones
 //! it needs, and a partition's index records the last log entry at which each file was known to be
@@ -13,15 +13,15 @@
 //! a new file. So a file whose recorded entry precedes the oldest backup is not referenced at any restorable
 //! point, and can be deleted.
 
-pub mod care;
 pub mod copy;
 pub mod follow;
-pub mod named;
-mod shelf;
+pub mod maintenance;
+mod partition;
+pub mod referenced;
 
 use super::{BackupError, crypt::Identities, target::Folder};
 use okno_storage::files::Id;
-use shelf::Shelf;
+use partition::Shelf;
 use std::{
     fs::File,
     io::{self, Read},
@@ -31,7 +31,7 @@ use std::{
 /// Returns the paths of a file's stored copies, one for each recipient set that it was written for. Works
 /// without the partition indexes.
 pub fn places(folder: &Folder, id: &Id) -> Result<Vec<PathBuf>, BackupError> {
-    let sets = shelf::sets(folder)?;
+    let sets = partition::sets(folder)?;
     Ok(sets
         .iter()
         .map(|set| Shelf::of(folder, set, id[0]).place(id))

@@ -4,10 +4,10 @@
 use super::*;
 use crate::backup::{
     Phase,
-    files::{self, care, copy::Copier, follow::Follower, named},
+    files::{self, copy::Copier, follow::Follower, maintenance, referenced},
     objects::Course,
-    pace::Pace,
     scrub::scrub,
+    throttle::Pace,
 };
 use okno_storage::{commit::RowChange, files::Id};
 use sha2::{Digest, Sha256};
@@ -23,7 +23,8 @@ impl Node {
         let tag = RecordTag { kind: 1, version: 1 };
         made.events = vec![Record { tag, body: "event".into() }];
         made.root = Some(Value { tag, body: Body::Inline("root".into()) });
-        made.rows = vec![RowChange { table: named::TABLE, key: "".into(), value: named.then_some(None) }];
+        made.rows =
+            vec![RowChange { table: referenced::TABLE, key: "".into(), value: named.then_some(None) }];
         self.append(&[made]);
     }
 
@@ -95,7 +96,7 @@ fn a_file_is_written_once_and_stays_while_any_moment_needs_it() {
         assert_eq!(written(&room), Some(first));
         assert_eq!(
             room.verify(&third.id).expect("whole").blobs,
-            care::Read { files: 2, bytes: 11, lacking: 0 }
+            maintenance::Read { files: 2, bytes: 11, lacking: 0 }
         );
         assert_eq!(room.restore(Until::Backup, "out").expect("restored").blobs, 1);
 
@@ -118,7 +119,7 @@ fn what_the_node_lacks_holds_up_nothing_and_is_made_up_for() {
     let (old, new): (Id, Id) = (Sha256::digest("old").into(), Sha256::digest("new").into());
     room.node.name(&old, true);
     let manifest = room.take();
-    assert_eq!(care::lacking(&room.folder(), &manifest, 10).expect("counted"), 1);
+    assert_eq!(maintenance::lacking(&room.folder(), &manifest, 10).expect("counted"), 1);
     assert_eq!(room.verify(&manifest.id).expect("the rest is whole").blobs.lacking, 1);
     room.node.name(&new, true);
     let behind = room.node.upload("behind");
@@ -129,10 +130,10 @@ fn what_the_node_lacks_holds_up_nothing_and_is_made_up_for() {
         room.node.files.put(None, text.as_bytes()).expect("fetched");
     }
     assert_eq!(room.follow(&mut follower, 256), room.node.index());
-    assert_eq!(care::lacking(&room.folder(), &manifest, 10).expect("counted"), 0);
+    assert_eq!(maintenance::lacking(&room.folder(), &manifest, 10).expect("counted"), 0);
     assert_eq!(
         room.verify(&manifest.id).expect("whole").blobs,
-        care::Read { files: 3, bytes: 12, lacking: 0 }
+        maintenance::Read { files: 3, bytes: 12, lacking: 0 }
     );
 }
 
@@ -146,7 +147,7 @@ fn a_backup_for_new_recipients_does_not_wait_for_all_files_and_the_old_copies_st
         (sealed.recipients, sealed.identities, Duration::ZERO);
     room.node.grow(1);
     let second = room.take();
-    assert_eq!(care::lacking(&room.folder(), &second, 10).expect("counted"), 1);
+    assert_eq!(maintenance::lacking(&room.folder(), &second, 10).expect("counted"), 1);
     assert_eq!((room.keep_last(1, false), room.text(&id).as_deref()), (0, Some("a paper")));
     room.follow(&mut Follower::default(), 256);
     assert_eq!((room.keep_last(1, false), room.text(&id).as_deref()), (1, Some("a paper")));
@@ -190,8 +191,9 @@ fn a_shelf_has_all_its_files_and_no_others() {
         (0..count).for_each(|n| room.node.name(&id(first, n), true));
     }
     let view = room.node.state.reader().view();
-    let counts = [0x08, 0x09, 0x0a, 0x0b].map(|first| named::on_shelf(&view, first).expect("reads").len());
+    let counts =
+        [0x08, 0x09, 0x0a, 0x0b].map(|first| referenced::on_shelf(&view, first).expect("reads").len());
     let mut all = 0;
-    named::each(&view, |_| all += 1).expect("reads");
+    referenced::each(&view, |_| all += 1).expect("reads");
     assert_eq!((counts, all), ([0, 2, 1_030, 2], 1_034));
 }

@@ -9,7 +9,7 @@
 //! - At the end every board must match the queue, having received each change or a later one for the same
 //!   ticket.
 
-use crate::figures::{Page, Worker, millis, paced, percentile, ratio, resident_mib, summary};
+use crate::stats::{Page, Worker, millis, paced, percentile, ratio, resident_mib, summary};
 use futures::StreamExt;
 use okno_client::{Board, BoardWatch, v1 as proto};
 use okno_e2e::{

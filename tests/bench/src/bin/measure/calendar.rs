@@ -3,9 +3,8 @@
 //! becomes a holiday.
 
 use crate::{
-    clients,
-    figures::{paced, percentile, ratio, summary},
-    open_cases,
+    clients, open_cases,
+    stats::{paced, percentile, ratio, summary},
     timers::{accept_all, officers},
 };
 use okno_client::v1 as proto;

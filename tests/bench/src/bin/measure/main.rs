@@ -32,14 +32,14 @@
 
 mod boards;
 mod calendar;
-mod figures;
 mod mains;
+mod maintenance;
 mod office;
 mod pages;
 mod reports;
 mod scans;
-mod service;
 mod smev;
+mod stats;
 mod timers;
 
 use okno_client::{Call, Client};
@@ -79,10 +79,10 @@ fn main() -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let measured = match what.as_str() {
         "failover" => runtime.block_on(tries(small(number, TRIES))),
-        "transfer" => runtime.block_on(service::transfers(small(number, TRIES))),
-        "rolling" => runtime.block_on(service::rolling(small(number, ROUNDS))),
+        "transfer" => runtime.block_on(maintenance::transfers(small(number, TRIES))),
+        "rolling" => runtime.block_on(maintenance::rolling(small(number, ROUNDS))),
         "mains" => runtime.block_on(mains::losses(small(number, LOSSES))),
-        "replace" => runtime.block_on(service::replacements(small(number, REPLACEMENTS))),
+        "replace" => runtime.block_on(maintenance::replacements(small(number, REPLACEMENTS))),
         "residency" => runtime.block_on(residency(number.unwrap_or(100_000))),
         "restart" => runtime.block_on(restart(number.unwrap_or(1_000_000))),
         "boards" => runtime.block_on(boards::boards(small(number, 1_000))),

@@ -7,7 +7,7 @@
 //! - Pages are WebSockets with an officer's session, spread over all nodes, without workstations.
 //! - The slow link is emulated by the browser, which throttles traffic to the legal minimum.
 
-use crate::figures::{millis, percentile, ratio, resident_mib, summary};
+use crate::stats::{millis, percentile, ratio, resident_mib, summary};
 use fantoccini::wd::WebDriverCompatibleCommand;
 use futures::StreamExt;
 use okno_client::v1 as proto;

@@ -1,7 +1,7 @@
 //! Measures the cost of collecting report data: commands at half the cluster's capacity, with collection on
 //! and off. `node/reports/examples/year.rs` measures how long a year's report takes.
 
-use crate::figures::{Worker, paced, percentile, ratio, summary};
+use crate::stats::{Worker, paced, percentile, ratio, summary};
 use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_e2e::{cluster::Cluster, desk, eventually, people, queue};
 use serde_json::{Value, json};

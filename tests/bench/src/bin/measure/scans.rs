@@ -1,7 +1,7 @@
 //! What scans cost everybody else (R-C3): commands without them, and while so many officers each add a scan of 2 MB a minute.
 
 use crate::{
-    figures::{Worker, paced, percentile, ratio, summary},
+    stats::{Worker, paced, percentile, ratio, summary},
     timers::officers,
 };
 use okno_client::v1 as proto;

@@ -3,7 +3,7 @@
 //! message takes three signed calls and two signature checks.
 
 use crate::{
-    figures::{paced, percentile, ratio, resident_mib, summary},
+    stats::{paced, percentile, ratio, resident_mib, summary},
     timers::officers,
 };
 use okno_client::v1 as proto;

@@ -10,9 +10,9 @@
 //!   separate offices.
 
 use crate::{
-    OPENERS, clients,
-    figures::{Page, Worker, millis, paced, percentile, ratio, resident_mib, summary},
-    open_cases_of, write,
+    OPENERS, clients, open_cases_of,
+    stats::{Page, Worker, millis, paced, percentile, ratio, resident_mib, summary},
+    write,
 };
 use futures::StreamExt;
 use okno_client::{Client, v1 as proto};

@@ -1,6 +1,6 @@
 //! Cases of made-up people: some that have grown old, and some in every state.
 
-use crate::{SOON, teller::Teller};
+use crate::{SOON, recorder::Teller};
 use okno_e2e::{eventually, people};
 use serde_json::{Value, json};
 

@@ -3,7 +3,7 @@
 
 use crate::{
     cases::{self, OFFICER},
-    teller::Teller,
+    recorder::Teller,
 };
 use okno_e2e::channel::{CHANNEL, Policy, module};
 use serde_json::{Value, json};

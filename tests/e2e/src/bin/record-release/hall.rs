@@ -3,7 +3,7 @@
 use crate::{
     SOON,
     cases::{self, OFFICER},
-    teller::Teller,
+    recorder::Teller,
 };
 use okno_e2e::{eventually, people, people::QUIET_OFFICE as OFFICE, station::Station};
 use serde_json::{Value, json};

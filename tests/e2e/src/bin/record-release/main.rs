@@ -13,8 +13,8 @@
 mod cases;
 mod exchange;
 mod hall;
-mod questions;
-mod teller;
+mod queries;
+mod recorder;
 
 use okno_e2e::{
     cluster::{Cluster, binary},
@@ -22,13 +22,13 @@ use okno_e2e::{
     plan::Plan,
     released::{Record, at, contracts, now, set_clock, verified},
 };
+use recorder::Teller;
 use std::{
     fs,
     path::{Path, PathBuf},
     process::ExitCode,
     time::Duration,
 };
-use teller::Teller;
 
 /// A Monday, when the centre opens; the office is seven hours ahead.
 const FOUNDED: &str = "2026-11-09T02:10:00Z";
@@ -87,7 +87,7 @@ async fn record(name: &str, folder: &Path, young: bool) {
     assert!(cluster.terminate(1).await.success());
     cluster.start_all();
     cluster.wait_ready().await;
-    let mut answers = questions::all(&Teller::new(&cluster, contracts(name)), young).await;
+    let mut answers = queries::all(&Teller::new(&cluster, contracts(name)), young).await;
     answers.extend(told);
     assert!(cluster.terminate(1).await.success());
 

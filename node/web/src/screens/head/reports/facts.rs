@@ -1,9 +1,9 @@
 //! Lists the records behind one value of a report (its cases, visits or complaints), with a link to each.
 
-use super::{Asks, choose::Page, number, titled, wish::Wish};
+use super::{Asks, controls::Page, number, params::Wish, titled};
 use crate::{
-    trouble::Shown,
-    ui::{parts::nothing, time, words},
+    error::Shown,
+    ui::{labels, parts::nothing, time},
     visit::Signed,
 };
 use axum::extract::{Path, Query};
@@ -85,7 +85,7 @@ fn subject(signed: &Signed, fact: &v1::ReportFact) -> Markup {
         let number = if fact.case_number.is_empty() {
             l.t("Дело", "Case").to_owned()
         } else {
-            words::number(&fact.case_number)
+            labels::number(&fact.case_number)
         };
         (number, format!("/cases/{}", fact.case_id))
     } else if !fact.ticket.is_empty() {

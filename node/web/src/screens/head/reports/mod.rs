@@ -1,22 +1,22 @@
 //! Displays reports (R-P1 to R-P3) as charts and tables. The pages know no report by name. They render
 //! whatever the cluster lists, so a region's custom reports appear automatically.
 //!
-//! - `wish`: the parameters of a report page, and drill-down from a row.
-//! - `choose`: the controls for period, grouping and filters.
-//! - `shown`: a report's page.
-//! - `drawn`: chooses the charts that suit the rows.
+//! - `params`: the parameters of a report page, and drill-down from a row.
+//! - `controls`: the controls for period, grouping and filters.
+//! - `view`: a report's page.
+//! - `chart_choice`: chooses the charts that suit the rows.
 //! - `chart`: renders the charts.
 //! - `facts`: lists the records behind one value.
 
 mod chart;
-mod choose;
-mod drawn;
+mod chart_choice;
+mod controls;
 mod facts;
-mod shown;
-mod wish;
+mod params;
+mod view;
 
-use super::{Ask, signs, surround};
-use crate::{screens::address, server::App, trouble::Shown, ui::Language, visit::Signed};
+use super::{Ask, early_warnings, surround};
+use crate::{error::Shown, screens::address, server::App, ui::Language, visit::Signed};
 use axum::{
     Router,
     extract::{Path, Query},
@@ -34,7 +34,7 @@ pub const READERS: &[&str] = &["head", "administrator", "auditor"];
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/head/reports", get(list))
-        .route("/head/reports/{report}", get(shown::show))
+        .route("/head/reports/{report}", get(view::show))
         .route("/head/reports/{report}/facts", get(facts::show))
         .route(
             "/head/reports/{report}/xlsx",
@@ -52,8 +52,10 @@ type Asks = Query<Vec<(String, String)>>;
 async fn list(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     signed.needs(READERS)?;
     let l = signed.l;
-    let (found, signs) =
-        tokio::join!(signed.call(v1::ListReportsRequest::default()), signs::top(&signed.visit, &ask.office));
+    let (found, signs) = tokio::join!(
+        signed.call(v1::ListReportsRequest::default()),
+        early_warnings::top(&signed.visit, &ask.office)
+    );
     let (shipped, own): (Vec<_>, Vec<_>) = found?.reports.into_iter().partition(|report| report.shipped);
     let cards = |reports: &[v1::ReportInfo]| {
         html! { ul.reports { @for report in reports { li {
@@ -86,7 +88,7 @@ async fn download(
     Query(asks): Asks,
     format: ReportFormat,
 ) -> Shown<Response> {
-    let page = choose::Page::read(signed, &report, asks).await?;
+    let page = controls::Page::read(signed, &report, asks).await?;
     let request = v1::GetReportFileRequest { read: None, query: Some(page.query()?), format: format.into() };
     let file = page.signed.call(request).await?;
     // The API limits file names to Latin letters, digits, hyphens and a dot, so they need no escaping.

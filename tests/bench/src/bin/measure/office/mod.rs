@@ -8,7 +8,7 @@ mod pages;
 mod sync;
 mod tab;
 
-use crate::figures::percentile;
+use crate::stats::percentile;
 use okno_e2e::{
     cluster::Cluster,
     office::{self, Machine, Setup, Time},

@@ -1,0 +1,64 @@
+//! Replays the sign-ins made at an office while it was offline. The office server verified the password
+//! against the same credential record, so a session that it opened remains valid in the cluster if that
+//! record is still current.
+
+use super::{Account, Command, Event, SignIn, Way};
+use crate::{
+    entity::{Context, Entity, Refusal},
+    office_sync::{
+        Deed, Doubt, Retelling, Told, Why, has_account,
+        replay::{expect, is_name, unsound},
+    },
+};
+
+impl Account {
+    pub(super) fn take_told(
+        &self,
+        told: &Told<'_>,
+        context: &Context<'_>,
+    ) -> Result<Retelling<Self>, Refusal> {
+        let Deed::Account(done) = &told.entry.deed else { return Err(unsound("deed")) };
+        // A person who has since left the office no longer counts as one of its accounts.
+        let own = has_account(context.directory, told.office, &self.id) && self.is_open();
+        let mut retelling = Retelling::<Self>::nothing(done.reply.as_ref());
+        let events = &mut retelling.decision.events;
+        match &done.command {
+            Some(Command::SignIn(sign_in)) => {
+                expect(is_name(&sign_in.session) && is_name(&sign_in.address), "session")?;
+                match self.bar(own, sign_in) {
+                    Some(why) => {
+                        retelling.doubt = Some(Doubt::new(Why::PersonBarred, false).with("account", why))
+                    }
+                    // A request in flight when the link failed may have opened another session, whose secret
+                    // nobody has.
+                    None if self.sessions.contains_key(&sign_in.session) => {}
+                    None => events.push(self.signed_in(sign_in, Way::Password, context)),
+                }
+            }
+            Some(Command::Use { session }) => {
+                // The session may look idle here, because its intervening uses happened at the office.
+                let later = self.sessions.get(session).is_some_and(|known| known.used_ms < context.now_ms);
+                events.extend((own && later).then(|| Event::Used { session: session.clone() }));
+            }
+            Some(command @ (Command::Fail { .. } | Command::SignOut { .. })) => {
+                if own && !told.repeated {
+                    events.extend(self.decide(command, context).into_iter().flat_map(|done| done.events));
+                }
+            }
+            _ => return Err(unsound("command")),
+        }
+        Ok(retelling)
+    }
+
+    /// Returns why an offline sign-in cannot open a session in the cluster, if it cannot. Reuse of its code
+    /// in the cluster is not a reason, because neither side could have known.
+    fn bar(&self, own: bool, sign_in: &SignIn) -> Option<&'static str> {
+        if !self.is_open() {
+            Some("closed")
+        } else if !own {
+            Some("not-of-the-office")
+        } else {
+            (self.root.last_record != sign_in.record).then_some("new-password")
+        }
+    }
+}

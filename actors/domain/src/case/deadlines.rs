@@ -1,0 +1,309 @@
+//! Calculates a case's dates from the terms it was accepted under, its suspensions and the current production
+//! calendars.
+//!
+//! A deadline is always recalculated from the day of acceptance. The same rules therefore apply when a
+//! suspension ends and when a new calendar is loaded. In the latter case, a node asks every affected case to
+//! recalculate ([`Case::recount`]).
+
+use super::{
+    Case, DueDates, Event, Life, Reply, Root, State, Step, StepRecord, Stepped, Suspension,
+    decide::{done, known, stamp},
+    timers,
+};
+use crate::{
+    catalogue::{
+        Catalogue, CatalogueError, DayKind, Pause, Service, ServiceDeadlines, ServiceTerms, SuspensionReason,
+        Term,
+    },
+    directory::{Directory, Office},
+    entity::{Context, Decision, Refusal, TimerChange},
+    refusal::{
+        FIELD_INVALID, OFFICE_UNKNOWN, SERVICE_UNKNOWN, SUSPENSION_REASON_UNKNOWN, SUSPENSION_TOO_LONG,
+        refuse,
+    },
+    time::local_date,
+};
+use jiff::civil::Date;
+use std::sync::Arc;
+
+/// The catalogue, office and service that a case's dates depend on.
+#[derive(Clone, Copy)]
+pub(super) struct Place<'a> {
+    pub catalogue: &'a Catalogue,
+    pub office: &'a Office,
+    pub service: &'a Service,
+}
+
+impl Place<'_> {
+    /// Returns the office's local date at a timestamp.
+    pub fn date(&self, at_ms: i64) -> Date {
+        local_date(at_ms, self.office.utc_offset_minutes)
+    }
+
+    /// Returns the last day of a term triggered by an event on `start`.
+    pub fn last_day(&self, term: &Term, start: Date) -> Result<Date, CatalogueError> {
+        Ok(self.catalogue.deadline(term, start, &self.office.region)?.date)
+    }
+}
+
+impl Case {
+    pub(super) fn place<'a>(
+        &self,
+        catalogue: &'a Catalogue,
+        directory: &'a Directory,
+    ) -> Result<Place<'a>, Refusal> {
+        let Root { office, service, .. } = self.root.as_ref();
+        let office =
+            directory.office(office).ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", office.clone()))?;
+        let service = catalogue
+            .service(service)
+            .ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", service.clone()))?;
+        Ok(Place { catalogue, office, service })
+    }
+
+    /// Returns the finished suspensions with their reasons. If `today` is given, the current suspension is
+    /// included as ending then.
+    fn pauses(&self, today: Option<Date>, place: &Place<'_>) -> Vec<(&str, Pause)> {
+        let (mut pauses, mut open) = (Vec::new(), None);
+        for (_, record) in &self.steps {
+            let day = place.date(record.stamp.at_ms);
+            if let Step::Suspend { reason, .. } = &record.step {
+                open = Some((reason.as_str(), day));
+            } else if record.from == State::Suspended && record.to != State::Suspended {
+                pauses.extend(open.take().map(|(reason, since)| (reason, Pause { since, resumed: day })));
+            }
+        }
+        let present = open.zip(today).map(|((reason, since), resumed)| (reason, Pause { since, resumed }));
+        pauses.extend(present);
+        pauses
+    }
+
+    /// Calculates the deadlines under the current calendars. If `today` is given, the current suspension ends
+    /// then.
+    pub(super) fn deadlines(
+        &self,
+        due: &DueDates,
+        today: Option<Date>,
+        place: &Place<'_>,
+    ) -> Result<ServiceDeadlines, CatalogueError> {
+        let Place { catalogue, office, service } = place;
+        let region = office.region.as_str();
+        let count = |terms: &ServiceTerms, today| {
+            let pauses: Vec<_> = self.pauses(today, place).into_iter().map(|(_, pause)| pause).collect();
+            catalogue.paused_deadlines(terms, due.accepted_on, &pauses, region)
+        };
+        let accepted_for = self.steps.iter().find_map(|(_, record)| match &record.step {
+            Step::AcceptFor(terms) => Some(terms),
+            _ => None,
+        });
+        if let Some(terms) = accepted_for {
+            return count(terms, today);
+        }
+        // The case was accepted before terms were recorded. Use the catalogue's terms if they reproduce the
+        // stored deadlines, or if the calendar has evidently changed. Otherwise the service's terms have
+        // changed since.
+        let (terms, told) = (service.terms(), &due.deadlines);
+        let now = count(&terms, None)?;
+        let same = (now.execution.date, now.ready.date) == (told.execution.date, told.ready.date);
+        let moved = now.ready.provisional != told.ready.provisional
+            || !catalogue.is_working_day(told.execution.date, region)?
+            || !catalogue.is_working_day(told.ready.date, region)?;
+        match (today, &self.root.life) {
+            _ if same || moved => count(&terms, today),
+            (Some(today), Life::Suspended(suspension)) => {
+                catalogue.resumed_deadlines(service, told, suspension.since, today, region)
+            }
+            _ => Ok(told.clone()),
+        }
+    }
+
+    /// Returns a suspension starting `today`, and its term: the requested one, or else the longest that the
+    /// legal act allows.
+    pub(super) fn suspension(
+        &self,
+        reason: &str,
+        asked: Option<&Term>,
+        today: Date,
+        place: &Place<'_>,
+    ) -> Result<(Suspension, Option<Term>), Refusal> {
+        let Some(known) = place.service.suspension(reason) else {
+            let known: Vec<_> = place.service.suspensions.iter().map(|reason| reason.code.as_str()).collect();
+            return Err(refuse(SUSPENSION_REASON_UNKNOWN)
+                .with("reason", reason)
+                .with("known", known.join(", ")));
+        };
+        if asked.is_some_and(|term| term.days == 0) {
+            return Err(refuse(FIELD_INVALID).with("term.days", "at least 1"));
+        }
+        let term = match &known.longest {
+            Some(longest) => Some(self.within_act(known, longest, asked, today, place)?),
+            None => asked.copied(),
+        };
+        let until = term.map(|term| place.last_day(&term, today)).transpose()?;
+        Ok((Suspension { from: self.state(), reason: reason.to_owned(), since: today, until }, term))
+    }
+
+    /// Checks a suspension's term against the legal act's limit. The limit covers all suspensions for one
+    /// reason together, so ending one and starting another gains no days.
+    fn within_act(
+        &self,
+        reason: &SuspensionReason,
+        longest: &Term,
+        asked: Option<&Term>,
+        today: Date,
+        place: &Place<'_>,
+    ) -> Result<Term, Refusal> {
+        let mut had = Term { days: 0, ..*longest };
+        for (_, pause) in self.pauses(None, place).iter().filter(|(code, _)| *code == reason.code) {
+            let days =
+                place.catalogue.days_between(had.kind, pause.since, pause.resumed, &place.office.region)?;
+            had.days = had.days.saturating_add(days);
+        }
+        let left = Term { days: longest.days.saturating_sub(had.days), ..*longest };
+        let term = *asked.unwrap_or(&left);
+        let fits = if term.kind == left.kind {
+            term.days <= left.days
+        } else {
+            place.last_day(&term, today)? <= place.last_day(&left, today)?
+        };
+        if fits && left.days > 0 {
+            return Ok(term);
+        }
+        let mut refusal = refuse(SUSPENSION_TOO_LONG)
+            .with("reason", reason.code.clone())
+            .with("longest", longest.to_string())
+            .with("act", reason.source.act.clone());
+        let (of_ru, of_en) = if had.days == 0 {
+            (String::new(), String::new())
+        } else {
+            refusal = refusal.with("had", had.to_string());
+            (format!(", из них уже использовано {}", had.days), format!(", of which it has had {}", had.days))
+        };
+        refusal.text_ru =
+            format!("Акт допускает приостановление по этому основанию не дольше {}{of_ru}", of_days(longest));
+        refusal.text_en = format!("The act allows a suspension for this reason of at most {longest}{of_en}");
+        Err(refusal)
+    }
+
+    /// Returns a root holding only the life cycle state, deadlines and markers, recalculated under the
+    /// current calendars.
+    fn counted(&self, place: &Place<'_>) -> Result<Root, CatalogueError> {
+        let region = place.office.region.as_str();
+        let rolled = |day: Date| Ok(place.catalogue.next_working_day(day, region)?.date);
+        let mut life = self.root.life.clone();
+        match &mut life {
+            Life::Suspended(Suspension { since, until: Some(until), .. }) => {
+                let term = self.steps.iter().rev().find_map(|(_, record)| match &record.step {
+                    Step::Suspend { term, .. } => *term,
+                    _ => None,
+                });
+                *until = match term {
+                    Some(term) => place.last_day(&term, *since)?,
+                    None => rolled(*until)?,
+                };
+            }
+            Life::ReadyForIssue { since_ms, keep_until, .. } => {
+                *keep_until = match (*keep_until, &place.service.storage) {
+                    // The storage term may have changed since. Only roll the date forward, so a result is
+                    // stored longer rather than shorter.
+                    (Some(last), _) => Some(rolled(last)?),
+                    // The year's calendar was missing when the result became ready.
+                    (None, Some(storage)) => Some(place.last_day(&storage.term, place.date(*since_ms))?),
+                    (None, None) => None,
+                };
+            }
+            _ => {}
+        }
+        let mut due = self.root.due.clone();
+        if let Some(due) =
+            due.as_mut().filter(|_| life.state().term_runs() || life.state() == State::Suspended)
+        {
+            due.deadlines = self.deadlines(due, None, place)?;
+        }
+        Ok(Root { life, due, marks: self.root.marks.clone(), ..Root::default() })
+    }
+
+    /// Returns true if [`Command::Recount`](super::Command::Recount) would change the case's dates or timers.
+    /// `timer` returns the due time of a named timer.
+    pub fn is_miscounted(
+        &self,
+        catalogue: &Catalogue,
+        directory: &Directory,
+        timer: impl Fn(&str) -> Option<i64>,
+    ) -> bool {
+        // Nothing can be calculated without the office, the service and the year's calendar.
+        let Ok(place) = self.place(catalogue, directory) else { return false };
+        let Ok(now) = self.counted(&place) else { return false };
+        !self.is_as(&now)
+            || timers::wanted(&self.root, &place)
+                .iter()
+                .any(|(mark, due_ms)| timer(mark.timer()) != Some(*due_ms))
+    }
+
+    fn is_as(&self, now: &Root) -> bool {
+        (&self.root.life, &self.root.due) == (&now.life, &now.due)
+    }
+
+    pub(super) fn recount(&self, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        known(self)?;
+        let place = self.place(context.catalogue, context.directory)?;
+        let mut now = self.counted(&place)?;
+        let event = if self.is_as(&now) {
+            Event::TimersSet
+        } else {
+            let cleared = timers::clear_outdated(&mut now, context.now_ms, &place);
+            let state = self.state();
+            let record = StepRecord {
+                number: self.root.steps_last + 1,
+                step: Step::Recount {
+                    catalogue: context.catalogue.version(),
+                    before: self.root.awaited(),
+                    after: now.awaited(),
+                },
+                from: state,
+                to: state,
+                stamp: stamp(&self.root.office, context),
+                warnings: Vec::new(),
+            };
+            Event::Stepped(Box::new(Stepped {
+                record: Arc::new(record),
+                life: now.life.clone(),
+                due: now.due.clone(),
+                request: None,
+                cleared,
+            }))
+        };
+        // The existing timers were calculated with another calendar, so set them all again.
+        let timers: Vec<_> = timers::wanted(&now, &place)
+            .into_iter()
+            .map(|(mark, due_ms)| TimerChange::Set { name: mark.timer().to_owned(), due_ms })
+            .collect();
+        let changes = !timers.is_empty() || matches!(event, Event::Stepped(_));
+        let mut decision = done(changes.then_some(event).into_iter().collect(), Reply::None);
+        decision.timers = timers;
+        Ok(decision)
+    }
+}
+
+impl Root {
+    /// Returns the date that matters to the applicant: when the result is due or, once it is ready, its last
+    /// day of storage.
+    fn awaited(&self) -> Option<Date> {
+        match &self.life {
+            Life::ReadyForIssue { keep_until, .. } => *keep_until,
+            _ => self.due.as_ref().map(|due| due.deadlines.ready.date),
+        }
+    }
+}
+
+/// Formats a term in the Russian genitive that follows "не дольше", e.g. `30 календарных дней`.
+fn of_days(term: &Term) -> String {
+    let one = term.days % 10 == 1 && term.days % 100 != 11;
+    let words = match (term.kind, one) {
+        (DayKind::Working, true) => "рабочего дня",
+        (DayKind::Working, false) => "рабочих дней",
+        (DayKind::Calendar, true) => "календарного дня",
+        (DayKind::Calendar, false) => "календарных дней",
+    };
+    format!("{} {words}", term.days)
+}

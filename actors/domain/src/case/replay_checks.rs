@@ -1,0 +1,173 @@
+//! Validates the events and messages that an office server decided offline. The server is trusted with the
+//! history of its own cases, so these checks only enforce the case's invariants and limits, and prevent
+//! access to other cases and offices.
+
+use super::{
+    APPLICANTS_MAX, Case, DOCUMENTS_MAX, Dealt, Event, Exchange, INTERAGENCY_MAX, InteragencyRequest,
+    STEPS_MAX, State, StepRecord, get,
+    handover::HandoverEvent,
+    life::leads_to,
+    prints::{self, PRINTS_MAX},
+    scans::{FILES_MAX, PAGES_MAX, SIGNATURES_MAX},
+    signatures,
+};
+use crate::{
+    entity::{Context, Entity, EventMeta, Kind, Refusal, Send},
+    entry::entry_id,
+    exchange,
+    message::Message,
+    office_sync::replay::{expect, is_moment, rows_fit},
+    register::Word,
+};
+
+impl Case {
+    /// Refuses events that cannot follow from the case's current state. With `forced`, a step need not be
+    /// allowed by [`leads_to`].
+    pub(super) fn expect_sound(
+        &self,
+        events: &[Event],
+        office: &str,
+        forced: bool,
+        context: &Context<'_>,
+    ) -> Result<(), Refusal> {
+        let meta = EventMeta { time_ms: context.now_ms, origin: context.origin.clone() };
+        let mut case = self.clone();
+        for event in events {
+            let opens = matches!(event, Event::Opened(_));
+            expect(opens != case.exists() && case.may_follow(event, office, forced, context), "events")?;
+            case.evolve(event, &meta);
+        }
+        expect(rows_fit(&case, events), "applicants")
+    }
+
+    fn may_follow(&self, event: &Event, office: &str, forced: bool, context: &Context<'_>) -> bool {
+        let root = &self.root;
+        let up_to =
+            |number: u32, last: usize, most: usize| (1..=most.min(last + 1)).contains(&(number as usize));
+        match event {
+            Event::Opened(opened) => {
+                opened.opening.office == office
+                    && (1..=APPLICANTS_MAX).contains(&opened.opening.applicants.len())
+                    && is_moment(opened.stamp.at_ms)
+            }
+            Event::Listed { applicants, .. } => *applicants as usize == self.applicants.len(),
+            Event::DocumentAdded(document) => {
+                document.number == root.documents_last + 1 && document.number <= DOCUMENTS_MAX
+            }
+            // The document's scan is removed in the same commit.
+            Event::DocumentRemoved { number } => get(&self.documents, *number).is_some(),
+            Event::ScanRemoved { document } => get(&self.documents, *document).is_none(),
+            Event::Stepped(stepped) => {
+                let record = &stepped.record;
+                let accepted = root.due.is_some() || !matches!(record.to, State::Withdrawn | State::Archived);
+                self.is_next(record, 1)
+                    && (record.from, record.to) == (self.state(), stepped.life.state())
+                    && (forced || leads_to(record.from, record.step.kind()).contains(&record.to))
+                    && stepped.due.is_some() == accepted
+                    && stepped
+                        .due
+                        .as_ref()
+                        .is_none_or(|due| is_moment(due.accepted_ms) && due.deadlines.ready.date.year() > 0)
+                    && stepped.request.as_ref().is_none_or(|request| self.is_request(request, 1))
+            }
+            Event::Asked(dealt) | Event::Exchanged(dealt) => self.may_deal(dealt, context),
+            Event::ApplicantsCorrected(corrected) => corrected
+                .applicants
+                .iter()
+                .all(|one| (1..=self.applicants.len()).contains(&(one.number as usize))),
+            Event::Scanned { scan, .. } => {
+                get(&self.documents, scan.document).is_some()
+                    && scan.revision < u32::MAX / 2
+                    && scan.files.len() <= FILES_MAX
+                    && scan.pages.len() <= PAGES_MAX
+                    && scan.signatures.len() <= SIGNATURES_MAX
+            }
+            // Only a transfer register's order can put a case on that register.
+            Event::Handover(event) => match &**event {
+                HandoverEvent::Placed(new) => {
+                    self.placement().is_some_and(|own| own.transfer == new.transfer)
+                }
+                HandoverEvent::SetSent(_) => true,
+                HandoverEvent::Reviewed(review) => is_moment(review.stamp.at_ms),
+            },
+            Event::Printed(print) => {
+                up_to(print.number, self.prints.len(), PRINTS_MAX) && print.signed.len() <= prints::SIGNED_MAX
+            }
+            Event::Signed(signed) => up_to(signed.number, self.signed.len(), signatures::SIGNED_MAX),
+            Event::OfficerSet(_) => true,
+            // Only the cluster produces these events, or they are replayed by their own rules.
+            Event::Marked { .. }
+            | Event::TicketAnswered { .. }
+            | Event::LetterTaken(_)
+            | Event::BodiesForgotten { .. }
+            | Event::NumberGiven(_)
+            | Event::TimersSet
+            | Event::NoticesChosen(_)
+            | Event::Noticed(_)
+            | Event::SignatureChecked(_) => false,
+        }
+    }
+
+    /// Returns true if `record` is valid as the `nth` step after the case's latest one.
+    fn is_next(&self, record: &StepRecord, nth: u32) -> bool {
+        record.number == self.root.steps_last + nth
+            && record.number <= STEPS_MAX
+            && is_moment(record.stamp.at_ms)
+    }
+
+    /// Returns true if the request is one of the case's existing requests or one of the next `new`.
+    fn is_request(&self, request: &InteragencyRequest, new: usize) -> bool {
+        let last = (self.root.requests_last as usize + new).min(INTERAGENCY_MAX as usize);
+        (1..=last).contains(&(request.number as usize))
+    }
+
+    fn may_deal(&self, dealt: &Dealt, context: &Context<'_>) -> bool {
+        // Bodies and files that an exchange refers to can be read through the case, so an office must not add
+        // references.
+        let own = |exchange: &Exchange| {
+            let brought = (&exchange.answer, &exchange.others[..], &exchange.files[..]);
+            let known = self.exchange_of(exchange.number);
+            (1..=INTERAGENCY_MAX).contains(&exchange.number)
+                && exchange.id == exchange::within(&self.id, exchange.number)
+                && (&exchange.body.holder, exchange.body.number) == (context.this, u64::from(exchange.number))
+                && match known {
+                    Some(known) => brought == (&known.answer, &known.others[..], &known.files[..]),
+                    None => brought.0.is_none() && brought.1.is_empty() && brought.2.is_empty(),
+                }
+        };
+        (1..).zip(&dealt.records).all(|(nth, record)| self.is_next(record, nth))
+            && dealt.requests.iter().all(|request| self.is_request(request, dealt.requests.len()))
+            && dealt.exchanges.iter().all(|exchange| own(exchange))
+            && dealt.asking.as_ref().is_none_or(|asking| (1..=INTERAGENCY_MAX).contains(&asking.number))
+            && dealt.life.as_ref().is_none_or(|life| {
+                [self.state(), life.state()]
+                    .iter()
+                    .all(|state| matches!(state, State::Accepted | State::Interagency))
+            })
+    }
+
+    /// Refuses a message sent on behalf of another case or office.
+    pub(super) fn expect_own(&self, send: &Send, office: &str, context: &Context<'_>) -> Result<(), Refusal> {
+        let target = &send.target;
+        let within = |id: &str| id.strip_prefix(&*self.id).is_some_and(|rest| rest.starts_with('.'));
+        let own = match (&send.message, target.kind) {
+            (Message::FileHeld { office: reader }, Kind::File) => reader == office,
+            (Message::FileReleased, Kind::File) => {
+                self.scans().flat_map(|scan| scan.named()).any(|file| file.id.entity() == *target)
+            }
+            (Message::ChannelRequest(request), Kind::Channel) => {
+                request.case == *self.id && within(&request.id) && request.body.holder == *context.this
+            }
+            (Message::RequestWithdrawn { id }, Kind::Channel) => within(id),
+            (Message::Register(Word::Enter(entry)), Kind::Entry) => {
+                (entry.office.as_str(), entry.case.as_str()) == (office, &*self.id)
+                    && target.id.ends_with(&entry_id("", &self.id))
+            }
+            (Message::TransferReport(_), Kind::Transfer) => {
+                self.placement().is_some_and(|placement| placement.transfer == target.id)
+            }
+            _ => false,
+        };
+        expect(own, "sends")
+    }
+}

@@ -1,0 +1,395 @@
+//! Decisions for external systems that answer asynchronously (R-I1). A message gets an external id before it
+//! is sent, then waits without a slot or lease. Whichever connector finds its answer ends it.
+//!
+//! Invariants:
+//!
+//! - An external id belongs to one message, either in the backlog or remembered after it ended.
+//! - An answer with a body is stored with its message or as an inbound message, unless it is a duplicate.
+//! - The channel holds a message's files until the message ends, and an inbound message's files until a case
+//!   accepts it or it is removed.
+
+use super::{
+    Channel, Event, LetterState, MessageState, Move, NewLetter, Outgoing, PROGRESS_MAX, RECEIVED_MAX, Reply,
+    Token,
+    inbound::is_case,
+    notes::{Came, Effect, HEARD_MAX, IDS_MAX, Note, Noted, PASTS_MAX, POLL_MAX_MS, Past, Poller, Postponed},
+    policy,
+    turn::{FILE_BYTES, FRAME_BYTES, Turn, cut, weight},
+    types::RETRY_AFTER_MAX_MS,
+    work::{SAID_BYTES, expect_body, expect_call},
+};
+use crate::{
+    entity::{Context, Decision, Kind, Refusal, Send},
+    exchange::{CODE_MAX, Content, FILES_MAX, LINE_MAX, Outcome, TEXT_MAX, sha256},
+    file::FileId,
+    level,
+    message::Message,
+    refusal::{ANSWER_UNASKED, CHANNEL_FULL, FIELD_INVALID, OUTSIDE_ID_TAKEN, POLLER_OTHER, refuse},
+    validators::{expect_len, expect_line},
+};
+use std::sync::Arc;
+
+/// The maximum number of remembered messages evicted when one is added. It exceeds one so that old entries
+/// eventually drain.
+const FORGET_MAX: usize = 2;
+/// The bytes reserved for one result in the reply.
+const RESULT_BYTES: usize = 320;
+
+impl Channel {
+    /// Decides a connector's notes. Refusing one does not affect the others.
+    pub(super) fn note(&self, notes: &[Note], context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+        let mut turn = Turn::begin(self, context)?;
+        if notes.is_empty() {
+            return Err(refuse(FIELD_INVALID).with("notes", "at least one"));
+        }
+        expect_call(notes.len(), notes.iter().filter_map(Note::body))?;
+        turn.spend(notes.len() * RESULT_BYTES);
+        let refused = |refusal: Refusal| Noted { reason: refusal.reason, ..Noted::default() };
+        let results = notes.iter().map(|note| turn.note(note).unwrap_or_else(refused)).collect();
+        Ok(turn.finish(Reply::Noted(results)))
+    }
+}
+
+fn expect_id(field: &str, id: &str, most: usize) -> Result<(), Refusal> {
+    if id.trim().is_empty() {
+        return Err(refuse(FIELD_INVALID).with(field, "not empty"));
+    }
+    expect_line(field, id, most)
+}
+
+/// Returns the fingerprint of an answer id, used to detect duplicates.
+fn mark(answer_id: &str) -> u64 {
+    let digest = sha256(answer_id.as_bytes());
+    u64::from_be_bytes(std::array::from_fn(|at| digest[at]))
+}
+
+impl Turn<'_> {
+    fn note(&mut self, note: &Note) -> Result<Noted, Refusal> {
+        note.body().map_or(Ok(()), expect_body)?;
+        if note.files().len() > FILES_MAX {
+            return Err(refuse(FIELD_INVALID).with("files", format!("at most {FILES_MAX}")));
+        }
+        match note {
+            Note::Leaves { id, token, outside_id, body, file } => {
+                self.leaves((id, token), outside_id, body, *file)
+            }
+            Note::Find { outside_id, answer_id } => Ok(self.find(outside_id, answer_id)),
+            Note::Answer(came) => self.answer(came),
+            Note::Letter { letter, files, parked, settled } => {
+                expect_line("parked", parked, CODE_MAX)?;
+                let state = if !parked.is_empty() {
+                    Some(LetterState::Parked { reason: parked.clone(), since_ms: self.now_ms })
+                } else if *settled && !is_case(&letter.about) {
+                    let by = self.context.origin.principal.clone();
+                    Some(LetterState::Dropped { reason: cut(&letter.subject), by, at_ms: self.now_ms })
+                } else {
+                    None
+                };
+                let duplicate = self.knows_letter(&letter.outside_id);
+                // Messages that need no person may use only half of the capacity, to leave room for those
+                // that do.
+                let have = self.channel.letters.len() + self.recent.letters.len();
+                let half = usize::try_from(self.settings.inbound.depth / 2).unwrap_or(usize::MAX);
+                if !duplicate && matches!(state, Some(LetterState::Dropped { .. })) && have >= half {
+                    return Err(refuse(CHANNEL_FULL).with("inbound.depth", format!("at most {half} settled")));
+                }
+                if !duplicate {
+                    self.letter(letter, files, state)?;
+                }
+                Ok(Noted { duplicate, ..Noted::default() })
+            }
+            Note::Poll { queue, holder, for_ms } => self.poll(queue, holder, *for_ms),
+        }
+    }
+
+    fn named(&self, outside_id: &str) -> Option<Arc<Outgoing>> {
+        let sequence =
+            self.recent.named.get(outside_id).or_else(|| self.channel.index.named.get(outside_id))?;
+        self.get(*sequence).cloned()
+    }
+
+    fn past(&self, outside_id: &str) -> Option<&Past> {
+        let recent = self.recent.pasts.iter().find(|past| past.ids.iter().any(|id| id == outside_id));
+        let pasts = &self.channel.pasts;
+        recent.or_else(|| pasts.by_number.get(pasts.named.get(outside_id)?)).map(Arc::as_ref)
+    }
+
+    fn knows_letter(&self, outside_id: &str) -> bool {
+        self.channel.index.outside.contains_key(outside_id) || self.recent.letters.contains_key(outside_id)
+    }
+
+    fn letter(
+        &mut self,
+        letter: &NewLetter,
+        files: &[FileId],
+        state: Option<LetterState>,
+    ) -> Result<(), Refusal> {
+        let (channel, mut fresh) = (self.channel, std::mem::take(&mut self.recent.letters));
+        let taken = channel.take_in(letter, (files, state), self, &mut fresh);
+        self.recent.letters = fresh;
+        taken.map(|_| ())
+    }
+
+    fn find(&self, outside_id: &str, answer_id: &str) -> Noted {
+        let live = self.named(outside_id);
+        let (id, kind, heard, ended) = match (&live, self.past(outside_id)) {
+            (Some(message), _) => {
+                (message.id.as_str(), message.kind.as_str(), &message.outside.heard[..], false)
+            }
+            (None, Some(past)) => (past.id.as_str(), past.kind.as_str(), &past.heard[..], true),
+            (None, None) => ("", "", &[][..], false),
+        };
+        let duplicate = heard.contains(&mark(answer_id)) || self.knows_letter(answer_id);
+        Noted { reason: String::new(), duplicate, id: id.to_owned(), kind: kind.to_owned(), ended }
+    }
+
+    fn leaves(
+        &mut self,
+        (id, token): (&str, &Token),
+        outside_id: &str,
+        body: &Content,
+        file: Option<FileId>,
+    ) -> Result<Noted, Refusal> {
+        expect_id("outside_id", outside_id, CODE_MAX)?;
+        let message = self.held(id, token)?;
+        let known = message.outside.ids.iter().any(|own| own == outside_id);
+        if !known && (self.named(outside_id).is_some() || self.past(outside_id).is_some()) {
+            return Err(refuse(OUTSIDE_ID_TAKEN).with("outside_id", outside_id));
+        }
+        self.expect_room(body.0.len() + weight(&message) + 4 * FRAME_BYTES + 3 * FILE_BYTES)?;
+        let mut leaving = message.as_ref().clone();
+        self.spend_id(&mut leaving);
+        let ids = &mut leaving.outside.ids;
+        ids.retain(|own| own != outside_id);
+        if ids.len() >= IDS_MAX {
+            ids.remove(1);
+        }
+        ids.push(outside_id.to_owned());
+        leaving.outside.left = Some(self.keep(body));
+        self.gather(&mut leaving, file.as_slice());
+        self.recent.named.insert(outside_id.to_owned(), leaving.sequence);
+        self.put(leaving, Move::Leaving);
+        Ok(Noted::default())
+    }
+
+    /// Retires the message's current external id, so its body is not sent again. That body is retained like
+    /// the response to a failed attempt.
+    fn spend_id(&mut self, message: &mut Outgoing) {
+        let Some(left) = message.outside.left.take() else { return };
+        if message.received.len() >= RECEIVED_MAX
+            && let Some(last) = message.received.pop()
+        {
+            self.events.push(Event::BodiesForgotten { numbers: vec![last.number] });
+        }
+        message.received.push(left);
+    }
+
+    /// Adds files to the message, releasing the oldest if it has too many.
+    fn gather(&mut self, message: &mut Outgoing, files: &[FileId]) {
+        let own = &mut message.outside.files;
+        for file in files {
+            if own.contains(file) {
+                continue;
+            }
+            if own.len() >= FILES_MAX {
+                self.release(&[own.remove(0)]);
+            }
+            own.push(*file);
+            self.hold(&[*file]);
+        }
+    }
+
+    /// Records that the external system accepted the message, which now awaits its answer.
+    pub(super) fn wait(&mut self, message: &Outgoing) -> Result<(), Refusal> {
+        if message.outside.current().is_none() {
+            return Err(refuse(FIELD_INVALID).with("awaited", "only with an outside id"));
+        }
+        self.account.succeeded();
+        if self.ends_instead(message) {
+            return Ok(());
+        }
+        if message.outside.postponed > 0 {
+            self.tell_progress(message, "");
+        }
+        let state = MessageState::Awaiting { since_ms: self.now_ms };
+        let mut awaited = Outgoing { state, unheard: 0, failure: String::new(), ..message.clone() };
+        awaited.outside.postponed = 0;
+        self.put(awaited, Move::Awaiting);
+        Ok(())
+    }
+
+    pub(super) fn postpone(&mut self, message: &Outgoing, said: &Postponed) -> Result<(), Refusal> {
+        level::needs(level::STATE, self.context)?;
+        expect_len("reason", &said.reason, TEXT_MAX)?;
+        let mut later = Outgoing { unheard: 0, failure: cut(&said.reason), ..message.clone() };
+        if said.anew {
+            self.spend_id(&mut later);
+        }
+        if let Some(body) = &said.body {
+            later.received = self.receive(&later, body);
+        }
+        if !said.dead && !later.withdrawn {
+            self.account.failed(self.settings.breaker.as_ref(), self.now_ms);
+        }
+        if self.ends_instead(&later) {
+            return Ok(());
+        }
+        if later.failure != message.failure {
+            self.tell_progress(&later, &later.failure);
+        }
+        later.outside.postponed = later.outside.postponed.saturating_add(1);
+        if said.dead {
+            self.put(Outgoing { state: MessageState::Dead { at_ms: self.now_ms }, ..later }, Move::Buried);
+            return Ok(());
+        }
+        let chance = self.chance();
+        let pause = policy::back_off(&self.settings.retry, later.outside.postponed, chance);
+        let asked_ms = self.now_ms.saturating_add_unsigned(said.retry_after_ms.min(RETRY_AFTER_MAX_MS));
+        let until_ms = self.now_ms.saturating_add(pause).max(asked_ms);
+        self.put(Outgoing { state: MessageState::Delayed { until_ms }, ..later }, Move::Failed);
+        Ok(())
+    }
+
+    fn tell_progress(&mut self, message: &Outgoing, text: &str) {
+        if message.source.kind == Kind::Case {
+            let text = cut(text);
+            self.spend(FRAME_BYTES + text.len());
+            let told = Message::ChannelProgress { id: message.id.clone(), text };
+            self.sends.push(Send { target: message.source.clone(), message: told });
+        }
+    }
+
+    fn answer(&mut self, came: &Came) -> Result<Noted, Refusal> {
+        expect_id("answer_id", &came.answer_id, LINE_MAX)?;
+        expect_len("text", &came.text, TEXT_MAX)?;
+        let found = self.find(&came.outside_id, &came.answer_id);
+        if found.duplicate {
+            return Ok(found);
+        }
+        // A message with open subrequests must wait for them, so an answer that arrives meanwhile goes to the
+        // case.
+        match self.named(&came.outside_id).filter(|message| message.state != MessageState::Asking) {
+            Some(message) => self.answered(&message, came)?,
+            None => self.late(came, &found)?,
+        }
+        Ok(found)
+    }
+
+    /// Handles an answer that no message is waiting for. If it has a body, it becomes an inbound message.
+    fn late(&mut self, came: &Came, found: &Noted) -> Result<(), Refusal> {
+        let Some(body) = came.body.clone() else { return Ok(()) };
+        let case = self.past(&came.outside_id).map(|past| past.case.clone());
+        let about = case.or_else(|| self.named(&came.outside_id).map(|message| message.case.clone()));
+        let parked = LetterState::Parked { reason: ANSWER_UNASKED.code.to_owned(), since_ms: self.now_ms };
+        let state = about.is_none().then_some(parked);
+        let letter = NewLetter {
+            outside_id: came.answer_id.clone(),
+            about: about.unwrap_or_default(),
+            kind: found.kind.clone(),
+            subject: cut(&came.text)
+                .replace(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}'), " "),
+            body,
+        };
+        self.letter(&letter, &came.files, state)
+    }
+
+    fn answered(&mut self, before: &Outgoing, came: &Came) -> Result<(), Refusal> {
+        let bytes = came.body.as_ref().map_or(0, |body| body.0.len());
+        self.expect_room(SAID_BYTES + bytes + weight(before) + 3 * came.files.len() * FILE_BYTES)?;
+        let mut message = before.clone();
+        if message.outside.heard.len() >= HEARD_MAX {
+            message.outside.heard.remove(0);
+        }
+        message.outside.heard.push(mark(&came.answer_id));
+        // The failure of an earlier attempt says nothing about the latest one, so it counts only as progress.
+        let current = message.outside.current() == Some(came.outside_id.as_str());
+        let effect = if current || came.effect == Effect::Complete { came.effect } else { Effect::Progress };
+        if matches!(effect, Effect::Complete | Effect::Reject) {
+            let (outcome, summary) = match effect {
+                Effect::Complete => (Outcome::Answered, came.text.as_str()),
+                _ => (Outcome::Rejected { reason: came.text.clone() }, ""),
+            };
+            let body = came.body.as_ref().map(|body| self.keep(body));
+            let connector = &self.context.origin.principal.id;
+            self.end_with(&message, outcome, summary, (body, &came.files), connector);
+            return Ok(());
+        }
+        if effect != Effect::Progress {
+            self.spend_id(&mut message);
+        }
+        if let Some(body) = &came.body {
+            message.received = self.receive(&message, body);
+        }
+        self.gather(&mut message, &came.files);
+        if effect != Effect::Progress || message.progress < PROGRESS_MAX {
+            self.tell_progress(&message, &came.text);
+        }
+        match effect {
+            Effect::Again => self.fail(&message, &came.text, self.now_ms, false),
+            Effect::Bury if self.ends_instead(&message) => {}
+            Effect::Bury => {
+                let state = MessageState::Dead { at_ms: self.now_ms };
+                self.put(Outgoing { state, failure: cut(&came.text), ..message }, Move::Buried);
+            }
+            Effect::Progress | Effect::Complete | Effect::Reject => {
+                self.put(
+                    Outgoing { progress: message.progress.saturating_add(1), ..message },
+                    Move::Progressed,
+                );
+            }
+        }
+        Ok(())
+    }
+
+    /// Remembers the external ids of a message that has ended.
+    pub(super) fn remember(&mut self, message: &Outgoing) {
+        if message.outside.ids.is_empty() {
+            return;
+        }
+        let (pasts, recent) = (&self.channel.pasts.by_number, &mut self.recent);
+        let last = recent.pasts.last().or_else(|| pasts.values().next_back()).map_or(0, |past| past.number);
+        let past = Arc::new(Past {
+            number: last + 1,
+            id: message.id.clone(),
+            case: message.case.clone(),
+            kind: message.kind.clone(),
+            ids: message.outside.ids.clone(),
+            heard: message.outside.heard.clone(),
+            ended_ms: self.now_ms,
+        });
+        recent.pasts.push(Arc::clone(&past));
+        let over = (pasts.len() + recent.pasts.len() - recent.forgotten).saturating_sub(PASTS_MAX);
+        let since_ms = self.now_ms.saturating_sub(self.channel.index.remember_ms);
+        let oldest = pasts.values().skip(recent.forgotten).take(FORGET_MAX).enumerate();
+        let gone = oldest.take_while(|(place, old)| *place < over || old.ended_ms < since_ms);
+        let forgotten: Vec<u64> = gone.map(|(_, old)| old.number).collect();
+        recent.forgotten += forgotten.len();
+        // The data is stored twice: in the event and in the part.
+        self.spend(FRAME_BYTES + 2 * (message.id.len() + message.kind.len()) + message.outside.weight());
+        self.events.push(Event::Remembered { past, forgotten });
+    }
+
+    fn poll(&mut self, queue: &str, holder: &str, for_ms: u32) -> Result<Noted, Refusal> {
+        expect_id("queue", queue, CODE_MAX)?;
+        expect_id("holder", holder, CODE_MAX)?;
+        let connector = &self.context.origin.principal.id;
+        let now = self.recent.poller.as_ref().unwrap_or(&self.channel.root.poller).as_ref();
+        let other = now.filter(|now| {
+            now.until_ms > self.now_ms && (now.holder != holder || now.connector != *connector)
+        });
+        if let Some(other) = other {
+            return Err(refuse(POLLER_OTHER).with("connector", other.connector.clone()));
+        }
+        self.expect_room(4 * FRAME_BYTES)?;
+        self.spend(4 * FRAME_BYTES);
+        let poller = (for_ms > 0).then(|| Poller {
+            queue: queue.to_owned(),
+            connector: connector.clone(),
+            holder: holder.to_owned(),
+            until_ms: self.now_ms.saturating_add(for_ms.min(POLL_MAX_MS).into()),
+        });
+        self.recent.poller = Some(poller.clone());
+        self.events.push(Event::Polled(poller));
+        Ok(Noted::default())
+    }
+}

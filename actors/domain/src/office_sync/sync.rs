@@ -1,0 +1,304 @@
+//! Syncs an office's journal into the cluster. It maintains the cursor, the ownership of the hall, the
+//! office's case numbers, and the tasks for conflicts.
+
+use super::{
+    Block, Deed, Done, Doubt, Entry, Event, Finding, Keeping, Machine, Task, Telling, Verdict, Why, Work,
+};
+use crate::{
+    access, directory,
+    entity::{EntityRef, Kind, Refusal, Send, TimerChange},
+    message::Message,
+    mutants::{self, Fault},
+    queue,
+    refusal::{
+        FIELD_INVALID, MESSAGE_UNEXPECTED, OFFICE_MACHINE_FENCED, OFFICE_TASK_UNKNOWN, OFFICE_TELLING_WAITS,
+        TIMER_UNKNOWN, refuse,
+    },
+    time::MINUTE_MS,
+    validators::expect_len,
+};
+use std::sync::Arc;
+
+/// The maximum number of entries in one sync batch.
+pub const ENTRIES_MAX: usize = 256;
+/// The maximum number of forwarded entries that their entities have not answered. It is below the limit on
+/// one source's messages in flight.
+pub const UNSETTLED_MAX: u32 = 768;
+/// The number of open tasks at which an office's sync is paused. Tasks are loaded with the entity, so they
+/// must be bounded.
+pub const TASKS_OPEN_MAX: u32 = 5_000;
+/// The default reserve of case numbers that an office server holds: ten days of 500 cases.
+pub const RESERVE: u32 = 5_000;
+/// The largest reserve of case numbers that an invitation may request.
+pub const RESERVE_MAX: u32 = 50_000;
+/// How long to wait for an entity that does not answer, e.g. a quarantined one. Its entries stay queued in
+/// order, so the office need not remain offline for them.
+const PATIENCE_MS: i64 = MINUTE_MS;
+/// The clock error of an office server above which a task is opened.
+const CLOCK_SLACK_MS: i64 = 5 * MINUTE_MS;
+/// The maximum length of the note that closes a task, in characters.
+const NOTE_MAX: usize = 500;
+const PATIENCE_TIMER: &str = "patience";
+
+impl Work<'_> {
+    pub(super) fn lapse(&mut self, generation: u64, reunions: u64, since_ms: i64) {
+        let in_charge = self.outpost.in_charge().is_some_and(|machine| machine.generation == generation);
+        if in_charge && reunions == self.root.reunions && self.root.keeping == Keeping::Cluster {
+            self.leave_alone(since_ms.min(self.context.now_ms));
+        }
+    }
+
+    pub(super) fn take(&mut self, telling: &Telling) -> Result<(), Refusal> {
+        let verdict = self.outpost.judge(&telling.pass);
+        let let_in = matches!(verdict, Verdict::InCharge | Verdict::Admitted);
+        let machine = self.outpost.machine(telling.pass.generation).filter(|_| let_in);
+        let mut machine = machine.ok_or_else(|| refuse(OFFICE_MACHINE_FENCED))?.clone();
+        let follows = |pair: &[Arc<Entry>]| pair[0].sequence.checked_add(1) == Some(pair[1].sequence);
+        if telling.entries.len() > ENTRIES_MAX || !telling.entries.windows(2).all(follows) {
+            return Err(refuse(FIELD_INVALID).with("entries", format!("at most {ENTRIES_MAX}, without gaps")));
+        }
+        if let Some(first) = telling.entries.first().filter(|_| !machine.follows(&telling.pass)) {
+            // The server may never have learned that its last batch arrived.
+            let taken = |entry: &Arc<Entry>| (entry.sequence, entry.at_ms) == (machine.told, machine.told_ms);
+            if !telling.entries.iter().any(taken) {
+                // Otherwise the cursor and its time belong to another copy of the disk, so reset both.
+                (machine.told, machine.told_ms) =
+                    (first.sequence.saturating_sub(1), machine.told_ms.min(first.at_ms));
+            }
+            (machine.anew, machine.starts, machine.start) = (false, telling.pass.starts, telling.pass.start);
+        }
+        if let Some(first) = telling.entries.first().filter(|_| mutants::is(Fault::IgnoreCursor)) {
+            machine.told = machine.told.min(first.sequence.saturating_sub(1));
+        }
+        let new: Vec<_> = telling.entries.iter().filter(|entry| entry.sequence > machine.told).collect();
+        if let Some(first) = new.first() {
+            let gap = first.sequence - 1 != machine.told;
+            let crowded = self.root.unsettled as usize + new.len() > UNSETTLED_MAX as usize;
+            if (gap && !telling.oldest) || crowded || self.root.tasks_open >= TASKS_OPEN_MAX {
+                return Err(refuse(OFFICE_TELLING_WAITS).with("told", machine.told.to_string()));
+            }
+            if gap {
+                let doubt = Doubt::new(Why::EntriesMissing, true).with("told", machine.told.to_string());
+                self.open_task(first.without_bodies(), doubt);
+            }
+            if verdict == Verdict::InCharge {
+                self.leave_alone(first.at_ms.min(self.context.now_ms));
+            }
+        }
+        let mut clock_named = false;
+        for entry in new {
+            let entry = self.in_time(entry, &machine, &mut clock_named);
+            (machine.told, machine.told_ms) = (entry.sequence, machine.told_ms.max(entry.at_ms));
+            self.pass_on(entry, verdict);
+        }
+        self.put(machine);
+        if verdict == Verdict::InCharge {
+            self.root.blocks.retain(|block| (block.series, block.to) > telling.numbers_below);
+            self.want_numbers();
+            if telling.last && self.root.keeping == Keeping::Office {
+                self.root.keeping = Keeping::Settling;
+                self.settle();
+            }
+        }
+        Ok(())
+    }
+
+    /// Clamps an entry's time so that it is not ahead of the cluster's, nor more than the clock slack before
+    /// the previous entry's. A large correction opens a task, once per batch.
+    fn in_time(&mut self, entry: &Arc<Entry>, machine: &Machine, named: &mut bool) -> Arc<Entry> {
+        let now_ms = self.context.now_ms;
+        let at_ms = entry.at_ms.max(machine.told_ms.saturating_sub(CLOCK_SLACK_MS)).min(now_ms);
+        if at_ms == entry.at_ms {
+            return Arc::clone(entry);
+        }
+        if at_ms.abs_diff(entry.at_ms) > CLOCK_SLACK_MS.unsigned_abs() && !std::mem::replace(named, true) {
+            self.open_task(
+                entry.without_bodies(),
+                Doubt::new(Why::ClockWrong, true).with("at_ms", at_ms.to_string()),
+            );
+        }
+        Arc::new(Entry { at_ms, ..Entry::clone(entry) })
+    }
+
+    fn pass_on(&mut self, mut entry: Arc<Entry>, verdict: Verdict) {
+        if verdict == Verdict::Admitted {
+            let late = Arc::make_mut(&mut entry);
+            // The hall and sessions have had another owner since. Only cases and bookings still matter,
+            // because visitors hold receipts for them.
+            match &mut late.deed {
+                Deed::Case(_) => {}
+                Deed::Queue(Done {
+                    command: Some(queue::Command::Book { .. } | queue::Command::CancelBooking { .. }),
+                    events,
+                    ..
+                }) => {
+                    events.retain(|event| matches!(event, queue::Event::BookingChanged(_)));
+                }
+                Deed::Queue(_) | Deed::Draft(_) | Deed::Account(_) => return,
+            }
+            if let Some(request) = &mut late.request {
+                // Another copy of the disk may have synced this request at any time.
+                request.perhaps_after = Some(0);
+            }
+        }
+        let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte);
+        if entry.entity.is_empty() || entry.entity.len() > 88 || !entry.entity.bytes().all(plain) {
+            return self.open_task(entry, Doubt::refused(access::denied(self.context)));
+        }
+        if self.root.unsettled == 0 {
+            self.stir();
+        }
+        self.root.unsettled += 1;
+        self.sends.push(Send { target: entry.target(), message: Message::Told(entry) });
+    }
+
+    fn leave_alone(&mut self, since_ms: i64) {
+        if matches!(self.root.keeping, Keeping::Cluster | Keeping::Returning) {
+            self.tell_queue(Message::Alone(true));
+        }
+        self.root.keeping = Keeping::Office;
+        if self.root.alone_ms == 0 {
+            self.root.alone_ms = since_ms;
+        }
+    }
+
+    /// Returns the hall to the cluster, which takes effect once the queue acknowledges. `lost` means that the
+    /// office's activity was not fully synced.
+    pub(super) fn bring_back(&mut self, lost: bool) {
+        if matches!(self.root.keeping, Keeping::Office | Keeping::Settling) {
+            self.root.keeping = Keeping::Returning;
+            self.tell_queue(if lost { Message::HallLost } else { Message::Alone(false) });
+            self.stir();
+        }
+    }
+
+    fn settle(&mut self) {
+        if self.root.keeping == Keeping::Settling
+            && (self.root.unsettled == 0 || mutants::is(Fault::ReuniteUnsettled))
+        {
+            self.bring_back(false);
+        }
+    }
+
+    fn reunite(&mut self) {
+        if self.root.keeping == Keeping::Returning {
+            (self.root.keeping, self.root.alone_ms) = (Keeping::Cluster, 0);
+            self.root.reunions += 1;
+        }
+    }
+
+    fn tell_queue(&mut self, message: Message) {
+        let target = EntityRef { kind: Kind::Queue, id: self.outpost.office().to_owned() };
+        self.sends.push(Send { target, message });
+    }
+
+    /// Starts the timeout for an awaited answer.
+    fn stir(&mut self) {
+        self.root.stirred_ms = self.context.now_ms;
+        let due_ms = self.context.now_ms + PATIENCE_MS;
+        self.timers.push(TimerChange::Set { name: PATIENCE_TIMER.to_owned(), due_ms });
+    }
+
+    pub(super) fn wake(&mut self, timer: &str) -> Result<(), Refusal> {
+        if timer == super::servers::ADMISSION_TIMER {
+            self.end_admissions(None);
+            return Ok(());
+        }
+        if timer != PATIENCE_TIMER {
+            return Err(refuse(TIMER_UNKNOWN).with("timer", timer));
+        }
+        if self.root.unsettled == 0 && self.root.keeping != Keeping::Returning {
+            return Ok(());
+        }
+        let due_ms = self.root.stirred_ms + PATIENCE_MS;
+        if self.context.now_ms < due_ms {
+            self.timers.push(TimerChange::Set { name: PATIENCE_TIMER.to_owned(), due_ms });
+            return Ok(());
+        }
+        self.root.unsettled = 0;
+        self.reunite();
+        self.settle();
+        Ok(())
+    }
+
+    pub(super) fn want_numbers(&mut self) {
+        let held: u64 = self.root.blocks.iter().map(|block| block.to - block.from).sum();
+        // Hold one extra block, because the first may be nearly used up.
+        if held < u64::from(self.root.reserve) + crate::number::BLOCK && !self.root.asked {
+            self.root.asked = true;
+            let target = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
+            self.sends.push(Send { target, message: Message::BlockWanted });
+        }
+    }
+
+    pub(super) fn hear(&mut self, source: &EntityRef, message: &Message) -> Result<(), Refusal> {
+        match message {
+            Message::Retold(finding) => self.settled(finding.clone()),
+            // This may acknowledge an earlier message rather than the latest, but the queue processes them in
+            // order.
+            Message::AloneNoted(false) => self.reunite(),
+            Message::AloneNoted(true) => {}
+            Message::BlockGiven { series, from, to } => {
+                self.root.asked = false;
+                if self.outpost.in_charge().is_some() {
+                    self.root.blocks.push(Block { series: *series, from: *from, to: *to });
+                    self.want_numbers();
+                }
+            }
+            Message::Refused { reason, of } => match of.as_ref() {
+                Message::Told(entry) => {
+                    let doubt = Doubt::new(Why::Refused, false).with("reason", reason.as_str());
+                    self.settled(Some(Arc::new(Finding { entry: Arc::clone(entry), doubt })));
+                }
+                Message::Alone(false) | Message::HallLost => self.reunite(),
+                Message::BlockWanted => self.root.asked = false,
+                _ => {}
+            },
+            other => {
+                return Err(refuse(MESSAGE_UNEXPECTED)
+                    .with("message", other.name())
+                    .with("source", source.to_string()));
+            }
+        }
+        Ok(())
+    }
+
+    fn settled(&mut self, finding: Option<Arc<Finding>>) {
+        self.root.unsettled = self.root.unsettled.saturating_sub(1);
+        self.root.stirred_ms = self.context.now_ms;
+        if let Some(finding) = finding.filter(|finding| !self.is_said(finding)) {
+            self.open_task(Arc::clone(&finding.entry), finding.doubt.clone());
+        }
+        self.settle();
+    }
+
+    /// Returns true if an open task already reports the same conflict for the same case. An entry that was
+    /// not applied is never a duplicate, because only its own task retains it.
+    fn is_said(&self, new: &Finding) -> bool {
+        let of_case = |finding: &Finding| finding.doubt.stands && matches!(finding.entry.deed, Deed::Case(_));
+        let same =
+            |open: &Finding| (open.doubt.why, &open.entry.entity) == (new.doubt.why, &new.entry.entity);
+        of_case(new) && self.outpost.tasks().any(|task| of_case(&task.finding) && same(&task.finding))
+    }
+
+    fn open_task(&mut self, entry: Arc<Entry>, doubt: Doubt) {
+        self.root.last_task += 1;
+        self.root.tasks_open += 1;
+        let finding = Arc::new(Finding { entry, doubt });
+        let task = Task { number: self.root.last_task, found_ms: self.context.now_ms, finding };
+        self.events.push(Event::TaskOpened(Arc::new(task)));
+    }
+
+    pub(super) fn close_task(&mut self, number: u64, note: &str) -> Result<(), Refusal> {
+        if !self.outpost.tasks.contains_key(&number) {
+            return Err(refuse(OFFICE_TASK_UNKNOWN).with("task", number.to_string()));
+        }
+        if note.trim().is_empty() {
+            return Err(refuse(FIELD_INVALID).with("note", "what was done about it"));
+        }
+        expect_len("note", note, NOTE_MAX)?;
+        self.root.tasks_open = self.root.tasks_open.saturating_sub(1);
+        self.events.push(Event::TaskClosed { number, note: note.trim().to_owned() });
+        Ok(())
+    }
+}

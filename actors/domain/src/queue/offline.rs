@@ -1,0 +1,64 @@
+//! The behaviour of the cluster's queue while the office is offline and its own server runs the hall (ADR
+//! 0021). It accepts bookings and messages from cases, and its timers are suspended. The office's actions
+//! arrive later through `retell`.
+
+use super::{
+    Command, Desk, Event, Queue, Reply,
+    builder::{At, Draft},
+};
+use crate::{
+    entity::{Decision, EntityRef, Refusal, Send},
+    message::Message,
+    refusal::{OFFICE_ALONE, refuse},
+};
+use std::sync::Arc;
+
+impl Queue {
+    /// Returns true if the office server runs the hall, in which case this state may be stale.
+    pub const fn is_alone(&self) -> bool {
+        self.root.alone
+    }
+
+    pub(super) fn command_alone(&self, command: &Command, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+        match command {
+            Command::Book { .. } | Command::CancelBooking { .. } | Command::Attended { .. } => {
+                self.command(command, at)
+            }
+            // Every workstation looks lost from the cluster. Accept the report, or the attendance task would
+            // keep repeating it.
+            Command::Unattended { window, term } => {
+                let mut decision = self.unattended(window, *term, at)?;
+                decision.timers.clear();
+                decision.events.clear();
+                if let Some(desk) = self.desk(window) {
+                    let after = Arc::new(Desk { leased: false, ..desk.clone() });
+                    decision.events.extend(desk.leased.then(|| Event::WindowChanged(Arc::clone(&after))));
+                    decision.reply = Reply::Window(after);
+                }
+                Ok(decision)
+            }
+            _ => Err(refuse(OFFICE_ALONE).with("office", self.id.clone())),
+        }
+    }
+
+    /// Switches the hall's owner as the office sync entity directs. An office also applies `false` to its own
+    /// replica without syncing it, so that must change only the flag and the timers.
+    pub(super) fn keep_hall(&self, outpost: &EntityRef, alone: bool, mut draft: Draft<'_>) -> Decision<Self> {
+        if alone != self.root.alone {
+            draft.events.push(Event::Alone(alone));
+        }
+        if alone {
+            // The link was lost, not the workstations. If one really was, the office knows and will sync it.
+            let missed = self.desks().filter(|desk| desk.unattended.is_some_and(|missed| !missed.over));
+            let back = missed.map(|desk| Desk { unattended: None, ..desk.clone() });
+            draft.events.extend(back.map(Arc::new).map(Event::WindowChanged));
+        } else {
+            self.set_timers(&mut draft);
+            if draft.events.is_empty() && !draft.timers.is_empty() {
+                draft.events.push(Event::Woke);
+            }
+        }
+        draft.sends.push(Send { target: outpost.clone(), message: Message::AloneNoted(alone) });
+        draft.done(Reply::None)
+    }
+}

@@ -1,0 +1,455 @@
+//! Tests the replay of an offline office's journal on cases. No accepted case may be lost or duplicated, and
+//! every receipt must stay true.
+
+use crate::entities::{
+    laws::person,
+    world::{Apart, World},
+};
+use okno_domain::{
+    case::{
+        Case, Command, DocumentForm, Event, Opening, Reply, State, Step, StepKind,
+        notices::Addresses,
+        prints::Sheet,
+        scans::{Act, Change},
+    },
+    catalogue::{self, Service, SourceFile, Term},
+    channel, directory,
+    entity::{Entity, EntityRef, Kind},
+    file::{self, Facts, File, FileId, FileRef, Media, Reader},
+    notice::{Occasion, Rules},
+    office_sync::{Deed, Done, Entry, Far, Why},
+    time::{DAY_MS, HOUR_MS, MINUTE_MS},
+};
+use std::sync::Arc;
+
+pub const PORTAL: (&str, &str) = ("portal", "epgu");
+pub const AUTHORITY: (&str, &str) = ("connector", "bureau");
+pub const ADMIN: (&str, &str) = ("admin", "root");
+
+pub fn open(world: &mut World) -> String {
+    let (id, opened) = world.open(&Opening::new("tikhaya", "paper", [person()]).into());
+    opened.unwrap();
+    id
+}
+
+pub fn document(reference: &str) -> Command {
+    let (kind, reference, note) = ("passport".into(), reference.into(), String::new());
+    Command::AddDocument { kind, form: DocumentForm::Copy, sheets: 1, reference, note }
+}
+
+/// Stores a file and returns a reference to it.
+pub fn file(world: &mut World, byte: u8, media: Media) -> FileRef {
+    let id = FileId([byte; 32]);
+    let facts = Facts { size: 1_000, media, pages: 1, holders: vec![1, 2] };
+    let stored = file::Command::Stored { facts, reader: Reader::Office("tikhaya".into()) };
+    world.by(("node", "1"), |world| world.give::<File>(&id.to_string(), &stored)).unwrap();
+    world.held::<File>(&id.to_string()).state.named(id, "лист").unwrap()
+}
+
+pub fn scan(document: u32, file: &FileRef) -> Command {
+    let act = Act::Add(vec![file.clone()]);
+    Command::Scan(Box::new(Change {
+        document,
+        revision: None,
+        case_bytes_max: 150_000,
+        act,
+        check: Default::default(),
+    }))
+}
+
+pub fn receipt(file: &FileRef) -> Command {
+    let sheet = Sheet {
+        form: "receipt".into(),
+        version: 0,
+        of_service: false,
+        applicants: [0; 32],
+        file: file.clone(),
+        shows: Vec::new(),
+    };
+    Command::RecordPrint { sheet: Box::new(sheet), once: true }
+}
+
+pub fn step(world: &mut World, id: &str, step: Step) -> Reply {
+    world.case(id, &Command::Advance { step }).unwrap()
+}
+
+fn withdraw(world: &mut World, id: &str) {
+    world.by(PORTAL, |world| step(world, id, Step::Withdraw { reason: "передумал".into() }));
+}
+
+pub fn send(world: &mut World, id: &str) {
+    step(world, id, Step::Accept);
+    step(world, id, Step::SendToAuthority { register_number: "1".into() });
+}
+
+pub fn result() -> Step {
+    Step::ReceiveResult { reference: "7".into(), note: String::new() }
+}
+
+fn make_ready(world: &mut World, id: &str) {
+    step(world, id, result());
+    step(world, id, Step::MakeReady { note: String::new() });
+}
+
+fn issue(world: &mut World, id: &str) {
+    step(world, id, Step::Issue { received_by: "Образцов".into(), paper_copy: false });
+}
+
+pub fn case<'a>(world: &'a World, id: &str) -> &'a Case {
+    &world.cases[id].state
+}
+
+fn holders(world: &mut World, file: &FileRef) -> u64 {
+    world.held::<File>(&file.id.to_string()).state.root().references
+}
+
+fn change_service(world: &mut World, change: impl FnOnce(&mut Service)) {
+    let mut service = world.catalogue.service("paper").unwrap().clone();
+    change(&mut service);
+    let load = catalogue::Load { services: vec![Arc::new(service)], ..Default::default() };
+    world.load(catalogue::Command::Load(load)).unwrap();
+}
+
+/// Asserts that the case number and deadlines on the receipt are the same in the office and the cluster.
+#[track_caller]
+fn assert_receipt(apart: &Apart, id: &str) {
+    let [here, there] = [&apart.cluster, &apart.office].map(|world| case(world, id).head());
+    assert!(there.shown_number().is_some());
+    assert_eq!((here.shown_number(), &here.due), (there.shown_number(), &there.due));
+}
+
+#[test]
+fn a_reception_is_taken_over_as_it_was_with_its_timers_and_its_files() {
+    let mut world = World::with_machine();
+    let (page, sheet) = (file(&mut world, 1, Media::Png), file(&mut world, 2, Media::Html));
+    let mut apart = Apart::of(world);
+    let id = open(&mut apart.office);
+    for command in [document("a"), scan(1, &page), Command::Advance { step: Step::Accept }, receipt(&sheet)] {
+        apart.office.case(&id, &command).unwrap();
+        apart.wait(MINUTE_MS);
+    }
+    apart.wait(DAY_MS);
+    assert_eq!(apart.whys(), []);
+    assert_eq!(case(&apart.cluster, &id), case(&apart.office, &id));
+    assert!(!apart.cluster.is_miscounted(&id));
+    assert_eq!([&page, &sheet].map(|file| holders(&mut apart.cluster, file)), [1, 1]);
+    assert!(!apart.cluster.log.iter().any(|line| line.contains("case1 -> queue")), "{:?}", apart.cluster.log);
+    assert_eq!(
+        apart.cluster.queues["tikhaya"].state.numbers().end,
+        0,
+        "the office's numbers are not the queue's"
+    );
+}
+
+#[test]
+fn requests_that_crossed_the_breaking_line_count_once_and_the_receipts_number_wins() {
+    let mut world = World::with_machine();
+    let page = file(&mut world, 1, Media::Png);
+    let mut apart = Apart::of(world);
+    let id = apart.cross(open);
+    assert_ne!(case(&apart.cluster, &id).head().number, case(&apart.office, &id).head().number);
+    apart.cross(|world| world.case(&id, &document("a")).unwrap());
+    apart.cross(|world| world.case(&id, &scan(1, &page)).unwrap());
+    step(&mut apart.office, &id, Step::Accept);
+    assert_eq!(apart.whys(), []);
+    assert_receipt(&apart, &id);
+    assert_eq!(case(&apart.cluster, &id).documents().len(), 1);
+    assert_eq!(holders(&mut apart.cluster, &page), 1);
+}
+
+#[test]
+fn a_number_of_the_cluster_that_may_be_known_makes_a_task_and_stays_if_it_was_printed() {
+    for printed in [false, true] {
+        let mut world = World::with_machine();
+        let sheet = file(&mut world, 2, Media::Html);
+        let mut apart = Apart::of(world);
+        let id = apart.cross(open);
+        apart.cross(|world| step(world, &id, Step::Accept));
+        if printed {
+            apart.cluster.case(&id, &receipt(&sheet)).unwrap();
+        }
+        let numbers = [&apart.office, &apart.cluster].map(|world| case(world, &id).head().number);
+        assert_eq!(apart.whys(), [(Why::NameTwice, !printed)]);
+        assert_eq!(case(&apart.cluster, &id).head().number, numbers[usize::from(printed)]);
+        assert_eq!(case(&apart.cluster, &id).steps().len(), 1);
+    }
+}
+
+#[test]
+fn an_acceptance_that_is_repeated_after_midnight_makes_a_task_of_its_other_deadline() {
+    let mut world = World::with_machine();
+    let id = open(&mut world);
+    let mut apart = Apart::of(world);
+    let request = apart.lose(|world| step(world, &id, Step::Accept));
+    apart.wait(DAY_MS);
+    apart.repeat(request, |world| step(world, &id, Step::Accept));
+    let own = case(&apart.cluster, &id).head().deadline().unwrap().date;
+    let tasks = apart.reunite();
+    assert_eq!(
+        (tasks.len(), tasks[0].why, &tasks[0].there["deadline"]),
+        (1, Why::TermChanged, &own.to_string())
+    );
+}
+
+#[test]
+fn a_receipt_stands_whatever_catalogue_and_directory_say_now() {
+    type Change = fn(&mut World);
+    let changes: [(Why, Change); 3] = [
+        (Why::ServiceEnded, |world| change_service(world, |service| service.active = false)),
+        (Why::TermChanged, |world| change_service(world, |service| service.execution = Term::working(9))),
+        (Why::PersonBarred, |world| {
+            let remove = directory::Command::RemovePerson { id: "anna".into() };
+            world.by(ADMIN, |world| world.directory(&remove)).unwrap();
+        }),
+    ];
+    for (why, change) in changes {
+        let mut apart = Apart::of(World::with_machine());
+        change(&mut apart.cluster);
+        let id = open(&mut apart.office);
+        step(&mut apart.office, &id, Step::Accept);
+        let mut whys = apart.whys();
+        whys.dedup();
+        assert_eq!(whys, [(why, true)]);
+        // A later recount uses the terms that the case was accepted under.
+        apart.cluster.by(("node", "1"), |world| world.case(&id, &Command::Recount)).unwrap();
+        assert_receipt(&apart, &id);
+    }
+}
+
+#[test]
+fn documents_and_prints_are_found_under_their_new_numbers() {
+    let mut world = World::with_machine();
+    let [first, second, signed] = [1, 2, 3].map(|byte| file(&mut world, byte, Media::Png));
+    let [ours, theirs] = [4, 5].map(|byte| file(&mut world, byte, Media::Html));
+    let id = world.by(PORTAL, open);
+    let mut apart = Apart::of(world);
+    apart.cluster.by(PORTAL, |world| world.case(&id, &document("portal"))).unwrap();
+    apart.cluster.case(&id, &receipt(&theirs)).unwrap();
+    // This document's time differs between the two sides. The next two are identical, even in their time.
+    apart.cross(|world| world.case(&id, &document("crossed")).unwrap());
+    let signed = Command::AttachSigned { print: 1, scan: Box::new(signed) };
+    for command in [
+        document("twin"),
+        document("twin"),
+        scan(1, &first),
+        scan(3, &second),
+        Command::RemoveDocument { document: 2 },
+        receipt(&ours),
+        signed,
+    ] {
+        apart.office.case(&id, &command).unwrap();
+    }
+    step(&mut apart.office, &id, Step::Accept);
+    assert_eq!(apart.whys(), []);
+    assert_receipt(&apart, &id);
+    let case = case(&apart.cluster, &id);
+    let scanned = |number| case.scan(number).map(|scan| scan.files[0].id);
+    let documents: Vec<_> =
+        case.documents().map(|one| (one.number, &one.reference[..], scanned(one.number))).collect();
+    assert_eq!(
+        documents,
+        [(1, "portal", None), (2, "crossed", Some(first.id)), (4, "twin", Some(second.id))]
+    );
+    let prints: Vec<_> = case.prints().map(|print| (print.sheet.file.id, print.signed.len())).collect();
+    assert_eq!(prints, [(theirs.id, 0), (ours.id, 1)]);
+}
+
+#[test]
+fn an_acceptance_comes_into_force_against_a_withdrawal_and_the_work_goes_on() {
+    let mut world = World::with_machine();
+    let id = world.by(PORTAL, open);
+    let mut apart = Apart::of(world);
+    withdraw(&mut apart.cluster, &id);
+    apart.wait(HOUR_MS);
+    send(&mut apart.office, &id);
+    let tasks = apart.reunite();
+    assert_eq!((tasks.len(), tasks[0].why, tasks[0].stands), (1, Why::CaseMoved, true));
+    assert_eq!([&tasks[0].there["state"], &tasks[0].there["by"]], ["withdrawn", "portal/epgu"]);
+    assert_receipt(&apart, &id);
+    assert_eq!(case(&apart.cluster, &id).state(), State::AtAuthority);
+    assert_eq!(
+        apart.cluster.cases[&id].rows(),
+        apart.office.cases[&id].rows().into_iter().chain([(Some("step:0003".into()), vec![])]).collect()
+    );
+    assert!(!apart.cluster.is_miscounted(&id));
+}
+
+#[test]
+fn an_issue_comes_into_force_against_a_withdrawal_and_tasks_keep_the_steps_before_it() {
+    let mut world = World::with_machine();
+    let id = open(&mut world);
+    send(&mut world, &id);
+    let mut apart = Apart::of(world);
+    withdraw(&mut apart.cluster, &id);
+    make_ready(&mut apart.office, &id);
+    issue(&mut apart.office, &id);
+    assert_eq!(apart.whys(), [false, false, true].map(|stands| (Why::CaseMoved, stands)));
+    assert_eq!(case(&apart.cluster, &id).head().life, case(&apart.office, &id).head().life);
+}
+
+#[test]
+fn a_step_that_both_sides_took_needs_nobody_and_another_outcome_does() {
+    let refusal =
+        Step::ReceiveRefusal { reason: "нет оснований".into(), reference: String::new() };
+    for (theirs, whys) in [(result(), &[][..]), (refusal, &[(Why::CaseMoved, false)])] {
+        let mut world = World::with_machine();
+        let id = open(&mut world);
+        send(&mut world, &id);
+        let mut apart = Apart::of(world);
+        apart.cluster.by(AUTHORITY, |world| step(world, &id, theirs));
+        make_ready(&mut apart.office, &id);
+        assert_eq!(apart.whys(), whys);
+        let case = case(&apart.cluster, &id);
+        assert_eq!((case.state(), case.steps().len()), (State::ReadyForIssue, 4));
+    }
+}
+
+#[test]
+fn a_pause_that_began_later_is_not_ended_by_an_earlier_word() {
+    let suspend = || Step::Suspend { reason: "more-papers".into(), term: None };
+    let mut world = World::with_machine();
+    let id = open(&mut world);
+    send(&mut world, &id);
+    step(&mut world, &id, suspend());
+    let mut apart = Apart::of(world);
+    step(&mut apart.office, &id, Step::Resume { note: "у окна".into() });
+    apart.wait(2 * DAY_MS);
+    for theirs in [Step::Resume { note: String::new() }, suspend()] {
+        apart.cluster.by(AUTHORITY, |world| step(world, &id, theirs));
+    }
+    assert_eq!(apart.whys(), [(Why::CaseMoved, false)]);
+    assert_eq!(case(&apart.cluster, &id).state(), State::Suspended);
+}
+
+#[test]
+fn marks_that_the_cluster_set_in_ignorance_go() {
+    let mut world = World::with_machine();
+    let (lying, running) = (open(&mut world), open(&mut world));
+    send(&mut world, &lying);
+    make_ready(&mut world, &lying);
+    world.advance_to(world.now_ms + 27 * DAY_MS);
+    send(&mut world, &running);
+    world.advance_to(world.now_ms + 2 * DAY_MS);
+    let mut apart = Apart::of(world);
+    make_ready(&mut apart.office, &running);
+    issue(&mut apart.office, &lying);
+    apart.wait(9 * DAY_MS);
+    let marks = |world: &World| {
+        (
+            case(world, &lying).head().marks.storage_over_ms.is_some(),
+            case(world, &running).head().marks.deadline_passed_ms.is_some(),
+        )
+    };
+    assert_eq!(marks(&apart.cluster), (true, true));
+    assert_eq!(apart.whys(), []);
+    assert_eq!(marks(&apart.cluster), (false, false));
+    assert!(!apart.cluster.is_miscounted(&running));
+}
+
+#[test]
+fn only_the_last_news_of_a_journal_is_told_to_the_applicant() {
+    let mut world = World::with_machine();
+    let module = SourceFile::new("file", include_str!("../../../../ops/notices/mail-channel.toml"));
+    let module = channel::files::read(&module).unwrap();
+    let configure = channel::Command::Configure { settings: Box::new(module.settings) };
+    world.by(ADMIN, |world| world.channel(&module.code, &configure)).unwrap();
+    let rules = Rules::read(include_str!("../../../../ops/notices/rules.toml")).unwrap();
+    world.load(catalogue::Command::LoadNotices(Arc::new(rules))).unwrap();
+    let mut apart = Apart::of(world);
+    let [ready, issued] = [(); 2].map(|()| open(&mut apart.office));
+    for id in [&ready, &issued] {
+        let to = Addresses { email: "anna@example.test".into(), ..Addresses::default() };
+        apart.office.case(id, &Command::ChooseNotices(Box::new(to))).unwrap();
+        send(&mut apart.office, id);
+        apart.wait(HOUR_MS);
+        make_ready(&mut apart.office, id);
+    }
+    issue(&mut apart.office, &issued);
+    apart.wait(HOUR_MS);
+    assert_eq!(apart.whys(), []);
+    apart.wait(30 * MINUTE_MS);
+    let told = |id| Vec::from_iter(case(&apart.cluster, id).notices().map(|notice| notice.occasion));
+    assert_eq!((told(&ready), told(&issued)), (vec![Occasion::Ready], vec![]));
+}
+
+#[test]
+fn a_case_that_was_accepted_when_numbers_had_run_out_gets_one_from_the_cluster() {
+    let mut apart = Apart::of(World::with_machine());
+    let id = open(&mut apart.office);
+    step(&mut apart.office, &id, Step::Accept);
+    for entry in apart.journal().iter().filter(|entry| entry.request.is_some()) {
+        assert_eq!(apart.cluster.retell("tikhaya", entry, false), None);
+    }
+    assert!(case(&apart.cluster, &id).head().shown_number().is_some());
+}
+
+#[test]
+fn an_entry_of_another_office_or_one_that_no_program_makes_changes_nothing() {
+    let mut world = World::with_machine();
+    let id = open(&mut world);
+    let mut apart = Apart::of(world);
+    step(&mut apart.office, &id, Step::Accept);
+    let other = open(&mut apart.office);
+    let journal = apart.journal();
+    let (accept, opening) = (&journal[0], &journal[1]);
+    let with = |entry: &Entry, change: &dyn Fn(&mut Vec<Event>)| {
+        let mut entry = entry.clone();
+        let Deed::Case(Done { events, .. }) = &mut entry.deed else { panic!("of a case") };
+        change(events);
+        entry
+    };
+    let with_step = |change: &dyn Fn(&mut okno_domain::case::Stepped)| {
+        with(accept, &|events| {
+            let Event::Stepped(stepped) = &mut events[0] else { panic!("a step") };
+            change(stepped);
+        })
+    };
+    let sending = |far| Entry {
+        sends: vec![(EntityRef { kind: Kind::File, id: "00".repeat(32) }, far)],
+        ..accept.clone()
+    };
+    let wrong = [
+        ("dalnyaya", accept.clone(), "OFFICE_FOREIGN"),
+        ("dalnyaya", opening.clone(), "OFFICE_FOREIGN"),
+        ("tikhaya", Entry { entity: other, ..accept.clone() }, "CASE_UNKNOWN"),
+        (
+            "tikhaya",
+            Entry { origin: crate::entities::world::origin("kiosk", "kiosk-1", ""), ..accept.clone() },
+            "ACCESS_DENIED",
+        ),
+        ("tikhaya", sending(Far::FileHeld { office: "dalnyaya".into() }), "FIELD_INVALID"),
+        ("tikhaya", sending(Far::FileReleased), "FIELD_INVALID"),
+        (
+            "tikhaya",
+            with_step(&|stepped| Arc::make_mut(&mut stepped.record).number = u32::MAX),
+            "FIELD_INVALID",
+        ),
+        ("tikhaya", with_step(&|stepped| stepped.due = None), "FIELD_INVALID"),
+        (
+            "tikhaya",
+            with(opening, &|events| events[1] = Event::Listed { applicants: u32::MAX, officer: None }),
+            "FIELD_INVALID",
+        ),
+        (
+            "tikhaya",
+            with(opening, &|events| {
+                let Event::Opened(opened) = &mut events[0] else { panic!("an opening") };
+                Arc::make_mut(&mut opened.opening).office = "dalnyaya".into();
+            }),
+            "FIELD_INVALID",
+        ),
+    ];
+    for (office, entry, reason) in wrong {
+        let doubt = apart.cluster.retell(office, &entry, false).expect("a task");
+        assert_eq!((doubt.stands, &doubt.refusal.unwrap().reason[..]), (false, reason), "{entry:?}");
+    }
+    let steps = apart
+        .cluster
+        .cases
+        .values()
+        .filter(|stored| stored.state.exists())
+        .map(|stored| stored.state.steps().len());
+    assert_eq!(Vec::from_iter(steps), [0]);
+    assert_eq!(apart.cluster.retell("tikhaya", accept, false), None);
+    assert!(case(&apart.cluster, &id).steps().map(|record| record.step.kind()).eq([StepKind::Accept]));
+}

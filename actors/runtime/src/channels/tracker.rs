@@ -1,0 +1,401 @@
+//! The background task that manages delivery leases on the leader. It follows applied channel commits,
+//! reports expired leases and serves other nodes' requests. It is supervised like the courier and the timer
+//! scanner.
+//!
+//! Invariants:
+//! - Its state belongs to one term. It is dropped when leadership ends, and the next leader grants every
+//!   delivery a full work timeout.
+//! - A response reflects all commits applied before the request, so an applied delivery is always known.
+//! - At most one `Lapse` command per channel is in flight.
+//! - No rows are read while the state is locked. Data is merged after reading, and only if it belongs to the
+//!   same term and is newer than the state.
+
+use super::{
+    leases::{Leases, Phase},
+    presence::Presence,
+    wire::{self, Ask, LeaderAnswer},
+};
+use crate::{
+    call::{Call, CallResult},
+    fatal::End,
+    gateway::{Forwarder, Gateway},
+    query::{Query, Read},
+    shell::Clock,
+};
+use bytes::Bytes;
+use futures::future::BoxFuture;
+use okno_cluster::{
+    ForwardHandler, NodeId,
+    api::{Proposer, Role},
+};
+use okno_domain::{
+    channel::{Channel, Command, Lapsed},
+    entity::{EntityRef, Principal},
+    registry::{AnyCommand, AnyEvent, Kind},
+};
+use okno_storage::{error::StorageError, state::AppliedSlice};
+use parking_lot::Mutex;
+use std::{
+    collections::BTreeSet,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+use tokio::sync::broadcast::{self, error::RecvError};
+
+/// The interval between checks for expired leases: a fifth of the shortest allowed acknowledgement timeout.
+const LOOK_EVERY: Duration = Duration::from_millis(200);
+/// The pause before retrying a request to the leader.
+const ASK_AGAIN: Duration = Duration::from_millis(50);
+/// The timeout of a `Lapse` command, after which it is proposed again.
+const LAPSE_WITHIN: Duration = Duration::from_secs(5);
+/// Commits of one channel read at a time.
+const HISTORY_PAGE: usize = 256;
+/// Channels listed at a time.
+const LIST_PAGE: usize = 256;
+
+struct State {
+    /// The leadership term that this state belongs to.
+    term: Option<u64>,
+    leases: Leases,
+    presence: Presence,
+    lapsing: BTreeSet<String>,
+}
+
+struct Inner {
+    proposer: Arc<dyn Proposer>,
+    forwarder: Arc<dyn Forwarder>,
+    gateway: Gateway,
+    query: Query,
+    clock: Clock,
+    principal: Principal,
+    state: Mutex<State>,
+}
+
+/// A handle to the task that tracks delivery leases and attached connectors on the leader. Cheap to clone.
+#[derive(Clone)]
+pub struct Keeper(Arc<Inner>);
+
+/// The dependencies of a [`Keeper`].
+pub(crate) struct KeeperParts {
+    pub proposer: Arc<dyn Proposer>,
+    pub forwarder: Arc<dyn Forwarder>,
+    pub gateway: Gateway,
+    pub query: Query,
+    pub clock: Clock,
+    /// This node's principal, `node/<id>`.
+    pub principal: Principal,
+}
+
+/// Delivery counts of one channel, for metrics.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct KeeperFigures {
+    pub channel: String,
+    /// Deliveries that are not acknowledged yet. `working` counts the acknowledged ones.
+    pub delivered: usize,
+    pub working: usize,
+}
+
+impl Keeper {
+    pub(crate) fn new(parts: KeeperParts) -> Self {
+        let KeeperParts { proposer, forwarder, gateway, query, clock, principal } = parts;
+        let state = State {
+            term: None,
+            leases: Leases::default(),
+            presence: Presence::default(),
+            lapsing: BTreeSet::new(),
+        };
+        let state = Mutex::new(state);
+        Self(Arc::new(Inner { proposer, forwarder, gateway, query, clock, principal, state }))
+    }
+
+    /// Runs until the node stops. Returns `Err` if storage fails.
+    pub(crate) async fn run(self) -> Result<(), End> {
+        let mut slices = self.0.query.subscribe();
+        // A restarted task has missed commits, so it reloads everything.
+        let known = self.0.state.lock().term.take();
+        self.follow_role(known)?;
+        let mut roles = self.0.proposer.roles();
+        let mut look = tokio::time::interval(LOOK_EVERY);
+        look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        loop {
+            tokio::select! {
+                changed = roles.changed() => if changed.is_err() { return Ok(()) },
+                slice = slices.recv() => match slice {
+                    Ok(slice) => self.applied(&slice, &mut slices)?,
+                    Err(RecvError::Lagged(_)) => self.read_all_again()?,
+                    Err(RecvError::Closed) => return Ok(()),
+                },
+                _ = look.tick() => self.say_what_ran_out(),
+            }
+            self.follow_role(None)?;
+        }
+    }
+
+    /// Builds or drops the state when leadership changes. `known` is the term in which the task tracked
+    /// leases before it was restarted.
+    fn follow_role(&self, known: Option<u64>) -> Result<(), End> {
+        let term = self.0.proposer.role().leading_term();
+        if self.0.state.lock().term == term {
+            return Ok(());
+        }
+        let mut leases = Leases::default();
+        if let Some(term) = term {
+            let take_up = |code: &str, read: &Read<Channel>| {
+                let now_ms = self.0.clock.now_ms();
+                if known == Some(term) {
+                    // Assume that they are acknowledged, because a connector does not acknowledge twice.
+                    leases.take_up(code, &read.value, read.head_index, Phase::Working, now_ms);
+                } else {
+                    leases.begin(code, &read.value, read.head_index, term, now_ms);
+                }
+            };
+            blocking(|| self.each_channel(take_up)).map_err(end)?;
+        }
+        let mut state = self.0.state.lock();
+        *state = State { term, leases, presence: Presence::default(), lapsing: BTreeSet::new() };
+        Ok(())
+    }
+
+    /// Loads every channel with its backlog and passes it to the callback.
+    fn each_channel(&self, mut with: impl FnMut(&str, &Read<Channel>)) -> Result<(), StorageError> {
+        let snapshot = self.0.query.snapshot()?;
+        let mut after: Option<String> = None;
+        loop {
+            let codes = snapshot.channels(after.as_deref(), LIST_PAGE)?;
+            let ended = codes.len() < LIST_PAGE;
+            for code in &codes {
+                if let Some(read) = snapshot.entity::<Channel>(code)? {
+                    with(code, &read);
+                }
+            }
+            after = codes.into_iter().next_back();
+            if ended {
+                return Ok(());
+            }
+        }
+    }
+
+    /// Merges a freshly read channel into the state. Unknown deliveries are new, so they count as
+    /// unacknowledged.
+    fn merge(&self, term: u64, code: &str, read: &Read<Channel>) {
+        let mut state = self.0.state.lock();
+        // A concurrent request may have advanced the state meanwhile.
+        let newer = state.leases.through(code).is_none_or(|through| through < read.head_index);
+        if state.term == Some(term) && newer {
+            let now_ms = self.0.clock.now_ms();
+            state.leases.take_up(code, &read.value, read.head_index, Phase::Delivered, now_ms);
+        }
+    }
+
+    /// Reloads all channels after missed commits.
+    fn read_all_again(&self) -> Result<(), End> {
+        let Some(term) = self.0.state.lock().term else { return Ok(()) };
+        blocking(|| self.each_channel(|code, read| self.merge(term, code, read))).map_err(end)
+    }
+
+    /// Catches up on the channels changed by this slice and by any slices queued after it.
+    fn applied(
+        &self,
+        slice: &AppliedSlice,
+        slices: &mut broadcast::Receiver<Arc<AppliedSlice>>,
+    ) -> Result<(), End> {
+        let mut moved = BTreeSet::new();
+        gather(slice, &mut moved);
+        loop {
+            match slices.try_recv() {
+                Ok(slice) => gather(&slice, &mut moved),
+                Err(broadcast::error::TryRecvError::Lagged(_)) => return self.read_all_again(),
+                Err(_) => break,
+            }
+        }
+        if moved.is_empty() {
+            return Ok(());
+        }
+        let Some(term) = self.0.state.lock().term else { return Ok(()) };
+        blocking(|| moved.iter().try_for_each(|code| self.catch_up(term, code))).map_err(end)
+    }
+
+    /// Processes one channel's newly applied commits. Concurrent calls are safe: each starts reading no later
+    /// than the state's position, so every commit is processed once and in order.
+    fn catch_up(&self, term: u64, code: &str) -> Result<(), StorageError> {
+        let through = self.0.state.lock().leases.through(code);
+        let snapshot = self.0.query.snapshot()?;
+        let Some(mut after) = through else {
+            if let Some(read) = snapshot.entity::<Channel>(code)? {
+                self.merge(term, code, &read);
+            }
+            return Ok(());
+        };
+        let this = EntityRef { kind: Kind::Channel, id: code.to_owned() };
+        loop {
+            let commits = snapshot.history(&this, after, HISTORY_PAGE)?;
+            let mut state = self.0.state.lock();
+            if state.term != Some(term) {
+                return Ok(());
+            }
+            for commit in &commits {
+                let events: Vec<_> = commit
+                    .events
+                    .iter()
+                    .filter_map(|event| match event {
+                        AnyEvent::Channel(event) => Some(event.clone()),
+                        _ => None,
+                    })
+                    .collect();
+                state.leases.moved(code, commit.index, &events, self.0.clock.now_ms());
+                after = commit.index;
+            }
+            drop(state);
+            if commits.len() < HISTORY_PAGE {
+                return Ok(());
+            }
+        }
+    }
+
+    fn say_what_ran_out(&self) {
+        let mut state = self.0.state.lock();
+        let State { term: Some(term), leases, lapsing, .. } = &mut *state else { return };
+        for (code, lapsed) in leases.due(self.0.clock.now_ms(), lapsing) {
+            lapsing.insert(code.clone());
+            tokio::spawn(self.clone().lapse(code, lapsed, *term));
+        }
+    }
+
+    /// Proposes a `Lapse` command for expired leases. If it is not applied, it is proposed again later. A
+    /// late command is harmless: its token is void once the delivery has ended, and its term is void once
+    /// another node leads.
+    async fn lapse(self, code: String, lapsed: Vec<Lapsed>, term: u64) {
+        let count = lapsed.len();
+        let call = Call {
+            principal: self.0.principal.clone(),
+            workstation: String::new(),
+            request_id: self.0.query.request_id(),
+            attempt: 1,
+            // No hash is needed, because the request id is never reused.
+            hash: [0; 32],
+            target: EntityRef { kind: Kind::Channel, id: code.clone() },
+            command: AnyCommand::Channel(Command::Lapse { lapsed, term }),
+            deadline: Instant::now() + LAPSE_WITHIN,
+            trace: String::new(),
+        };
+        match self.0.gateway.call(call).await {
+            CallResult::Done { .. } => tracing::debug!(channel = code, count, "deliveries lapsed"),
+            other => tracing::info!(channel = code, count, ?other, "deliveries did not lapse; said again"),
+        }
+        self.0.state.lock().lapsing.remove(&code);
+    }
+
+    /// Sends a request to the current leader, with retries. Returns `None` if no leader responds by the
+    /// deadline.
+    pub async fn ask(&self, ask: Ask, deadline: Instant) -> Option<LeaderAnswer> {
+        loop {
+            let told = match self.0.proposer.role().role {
+                Role::Leader { ready: true } => self.answer(ask.clone()),
+                Role::Follower { leader: Some(leader) } => self.forward(leader, &ask, deadline).await,
+                Role::Follower { leader: None } | Role::Candidate | Role::Leader { ready: false } => {
+                    LeaderAnswer::NotLeading
+                }
+            };
+            if told != LeaderAnswer::NotLeading {
+                return Some(told);
+            }
+            if Instant::now() + ASK_AGAIN >= deadline {
+                return None;
+            }
+            tokio::time::sleep(ASK_AGAIN).await;
+        }
+    }
+
+    async fn forward(&self, to: NodeId, ask: &Ask, deadline: Instant) -> LeaderAnswer {
+        let Some(payload) = wire::encode_ask(ask) else { return LeaderAnswer::NotLeading };
+        let answer = self.0.forwarder.forward(to, payload, deadline).await;
+        answer.ok().and_then(|bytes| wire::decode_told(&bytes)).unwrap_or(LeaderAnswer::NotLeading)
+    }
+
+    /// Serves a request on the leader.
+    fn answer(&self, ask: Ask) -> LeaderAnswer {
+        let leading = || self.0.proposer.role().leading_term();
+        let Some(term) = self.0.state.lock().term.filter(|term| leading() == Some(*term)) else {
+            return LeaderAnswer::NotLeading;
+        };
+        let current = match &ask {
+            Ask::Acknowledge { channel, .. }
+            | Ask::Lost { channel, .. }
+            | Ask::Resumed { channel, .. }
+            | Ask::Holds { channel, .. } => blocking(|| self.catch_up(term, channel)),
+            Ask::Present { .. } | Ask::Attached { .. } => Ok(()),
+        };
+        if let Err(error) = current {
+            // The task's main loop will hit the same error and handle it.
+            tracing::error!(%error, "a channel cannot be read");
+            return LeaderAnswer::NotLeading;
+        }
+        let now_ms = self.0.clock.now_ms();
+        let mut state = self.0.state.lock();
+        if state.term != Some(term) || leading() != Some(term) {
+            return LeaderAnswer::NotLeading;
+        }
+        match ask {
+            Ask::Present { node, sessions } => {
+                LeaderAnswer::Replaced(state.presence.told(node, sessions, now_ms))
+            }
+            Ask::Attached { channel } => LeaderAnswer::Attached(state.presence.of(&channel, now_ms)),
+            ask => state.leases.answer(&ask, now_ms),
+        }
+    }
+
+    /// Returns delivery counts for all channels on the leader, and an empty list on other nodes.
+    pub fn figures(&self) -> Vec<KeeperFigures> {
+        let state = self.0.state.lock();
+        let count = |code: &str| {
+            let (delivered, working) = state.leases.count(code);
+            KeeperFigures { channel: code.to_owned(), delivered, working }
+        };
+        state.leases.codes().map(count).collect()
+    }
+}
+
+/// Routes forwarded payloads: requests about deliveries go to the [`Keeper`], all others to the gateway.
+pub(crate) struct Forwards {
+    pub keeper: Keeper,
+    pub gateway: Gateway,
+}
+
+impl ForwardHandler for Forwards {
+    fn handle(&self, from: NodeId, payload: Bytes) -> BoxFuture<'static, Bytes> {
+        match wire::decode_ask(&payload) {
+            None => self.gateway.handle(from, payload),
+            Some(Ok(ask)) => {
+                let keeper = self.keeper.clone();
+                Box::pin(async move { wire::encode_told(&keeper.answer(ask)) })
+            }
+            Some(Err(error)) => {
+                tracing::warn!(from, %error, "a question about deliveries cannot be read");
+                Box::pin(async { wire::encode_told(&LeaderAnswer::NotLeading) })
+            }
+        }
+    }
+}
+
+/// Collects the codes of the channels that changed in a slice.
+fn gather(slice: &AppliedSlice, moved: &mut BTreeSet<String>) {
+    let entities = slice.entries.iter().filter(|entry| entry.moved).filter_map(|entry| entry.entity.as_ref());
+    for entity in entities.filter(|entity| entity.kind() == Kind::Channel.name()) {
+        if !moved.contains(entity.id()) {
+            moved.insert(entity.id().to_owned());
+        }
+    }
+}
+
+/// Runs a blocking read. On a multi-thread runtime, the thread's other tasks move to another worker
+/// meanwhile.
+fn blocking<T>(read: impl FnOnce() -> T) -> T {
+    match tokio::runtime::Handle::try_current().map(|handle| handle.runtime_flavor()) {
+        Ok(tokio::runtime::RuntimeFlavor::MultiThread) => tokio::task::block_in_place(read),
+        _ => read(),
+    }
+}
+
+fn end(error: StorageError) -> End {
+    End::of("channel keeper", &error)
+}

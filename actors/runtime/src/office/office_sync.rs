@@ -1,0 +1,63 @@
+//! A node's reads of office sync state. Tasks are large and may number in the thousands, so they are read
+//! separately, in pages.
+
+use crate::{
+    codec::{self, What},
+    load::{load_share, unreadable},
+    query::Snapshot,
+    work::entity_key,
+};
+use okno_domain::{
+    entity::{Entity, EntityRef, Kind},
+    office_sync::{Outpost, Part, Task},
+};
+use okno_storage::error::StorageError;
+use std::sync::Arc;
+
+/// The maximum number of offices listed, far more than a region has.
+const OUTPOSTS_MAX: usize = 10_000;
+
+fn this(office: &str) -> EntityRef {
+    EntityRef { kind: Kind::Outpost, id: office.to_owned() }
+}
+
+impl Snapshot {
+    /// Loads an office's sync state without its tasks. It is empty if the office has never had a server.
+    pub fn outpost(&self, office: &str) -> Result<Outpost, StorageError> {
+        let (from, to) = Outpost::MACHINES;
+        let loaded =
+            load_share::<Outpost>(&self.view, &this(office), |_| vec![(from.to_owned(), to.to_owned())])?;
+        Ok(loaded.map_or_else(|| Outpost::empty(office), |(outpost, _)| outpost))
+    }
+
+    /// Loads the sync state, without tasks, of every office that has or had a server.
+    pub fn outposts(&self) -> Result<Vec<Outpost>, StorageError> {
+        let keys = self.view.entities(Kind::Outpost.name(), None, OUTPOSTS_MAX)?;
+        let mut outposts = keys.iter().map(|key| self.outpost(key.id())).collect::<Result<Vec<_>, _>>()?;
+        outposts.retain(Outpost::exists);
+        outposts.sort_by(|one, other| one.office().cmp(other.office()));
+        Ok(outposts)
+    }
+
+    /// Returns up to `limit` open tasks of an office with numbers above `after`, oldest first.
+    pub fn office_tasks(
+        &self,
+        office: &str,
+        after: u64,
+        limit: usize,
+    ) -> Result<Vec<Arc<Task>>, StorageError> {
+        let (Ok(key), Some(first)) = (entity_key(&this(office)), after.checked_add(1)) else {
+            return Ok(Vec::new());
+        };
+        let mut tasks = Vec::new();
+        for (name, record) in self.view.parts(&key, format!("task:{first:020}").as_bytes(), limit)? {
+            if name.starts_with(b"task:")
+                && let Part::Task(task) = codec::decode(What::Part(Kind::Outpost), &record)
+                    .map_err(|error| unreadable(&key, &error))?
+            {
+                tasks.push(task);
+            }
+        }
+        Ok(tasks)
+    }
+}

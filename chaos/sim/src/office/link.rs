@@ -1,0 +1,394 @@
+//! An office's WAN link and the node side of office sync.
+//!
+//! A sync request's command goes through the node's gateway, and the response is read once that command has
+//! been applied on the node. A refusal is returned only after a ReadIndex request. A pull with nothing new is
+//! held back (long polling). The leader tracks the office's lease.
+
+use super::{
+    Happening, Offices, Told,
+    faults::Cut,
+    region::{self, OFFICE},
+};
+use crate::{clients::hash_of, config::Kind, port::CommandRequest, world::World};
+use bytes::Bytes;
+use okno_checks::invariants::Invariant;
+use okno_domain::{
+    entity::{EntityRef, Kind as EntityKind, Principal},
+    office_sync::{self, Pass, Verdict},
+    registry::AnyCommand,
+};
+use okno_runtime::{
+    call::CallResult,
+    office::{Ask, Asked, Frame, Heard, Ledger, PULL_WAIT_MS},
+};
+use okno_storage::error::StorageError;
+use rand::Rng;
+use rand_chacha::ChaCha8Rng;
+use std::collections::BTreeMap;
+
+/// The timeout of a command on a node, in milliseconds.
+pub const COMMAND_WITHIN_MS: u64 = 2_500;
+/// The time after which a node abandons any request, in microseconds.
+const JOB_US: u64 = 6_000_000;
+/// How long a successful ReadIndex lets a node respond without another one. This and the leader's lease check
+/// interval below match production.
+const CONFIRMED_US: u64 = 1_000_000;
+const LOOK_EVERY_US: u64 = 500_000;
+/// The latency within the cluster's own network.
+const NEAR_US: u64 = 400;
+/// The transmission time of one byte at 256 kbit/s.
+const NARROW_US: u64 = 31;
+
+#[derive(Debug)]
+pub enum Up {
+    Ask(Bytes),
+    /// A call, with the pass (credentials) of the office server that forwards it, if any.
+    Call(Option<Pass>, Box<CommandRequest>),
+}
+
+#[derive(Debug)]
+pub enum Down {
+    Said(Bytes),
+    Result(CallResult),
+    /// The node is down or cannot respond.
+    Failed,
+}
+
+#[derive(Debug, Default)]
+pub struct Line {
+    delay_us: (u64, u64),
+    byte_us: u64,
+    /// The time until which the link is cut towards the cluster. The next fields give the same for the
+    /// opposite direction, and the start of the outage.
+    pub up_cut_us: u64,
+    pub down_cut_us: u64,
+    pub cut_since_us: u64,
+    /// A pending cut, and the number of messages that get through before it.
+    pub cut_after: Option<(u32, Cut)>,
+    /// The time until which responses may be lost. Until `late_us`, requests may be delayed.
+    pub lossy_us: u64,
+    pub late_us: u64,
+    /// The time at which the office server last received a response to a sync request.
+    pub heard_us: u64,
+}
+
+impl Line {
+    pub fn draw(rng: &mut ChaCha8Rng) -> Self {
+        let delay_us = [(500, 3_000), (4_000, 15_000), (15_000, 60_000)][rng.gen_range(0..3)];
+        Self { delay_us, byte_us: if rng.gen_bool(0.3) { NARROW_US } else { 0 }, ..Self::default() }
+    }
+
+    pub const fn is_cut(&self, now: u64) -> bool {
+        now < self.up_cut_us || now < self.down_cut_us
+    }
+
+    pub fn mend(&mut self) {
+        *self = Self { delay_us: self.delay_us, byte_us: self.byte_us, ..Self::default() };
+    }
+
+    fn way_us(&self, bytes: usize, rng: &mut ChaCha8Rng) -> u64 {
+        rng.gen_range(self.delay_us.0..=self.delay_us.1) + self.byte_us * bytes as u64
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Stage {
+    /// Waiting for the command's result.
+    Commanding,
+    Reading,
+    /// Waiting for the node to apply this index.
+    Applying(u64),
+    /// A pull found nothing new at this index, and waits for changes until this time.
+    Holding(u64, u64),
+}
+
+/// A request that a node is processing for an office server or a direct caller.
+#[derive(Debug)]
+pub struct Job {
+    /// The office server, if any, and the tag by which the sender matches the response.
+    from: (Option<usize>, u64),
+    node: usize,
+    boot: u32,
+    since_us: u64,
+    /// The sync request, or `None` for a call.
+    ask: Option<Ask>,
+    stage: Stage,
+    /// True once a ReadIndex request has succeeded for this job.
+    current: bool,
+}
+
+/// The nodes' in-memory state about the office's lease.
+#[derive(Debug, Default)]
+pub struct Lease {
+    /// The leader's lease ledger. Other nodes' reports reach it instantly.
+    ledger: Ledger,
+    looked_us: u64,
+    /// The start time of the last successful ReadIndex request of each process, by boot number.
+    confirmed_us: BTreeMap<u32, u64>,
+}
+
+impl Offices {
+    /// Sends a request to a node. `node` wraps around the current members, like an index into an address
+    /// list.
+    pub(super) fn send_up(
+        &mut self,
+        world: &mut World,
+        machine: Option<usize>,
+        node: usize,
+        tag: u64,
+        up: Up,
+    ) {
+        let members: Vec<usize> = (0..world.machines.len()).filter(|node| world.is_member(*node)).collect();
+        let Some(&node) = members.get(node % members.len().max(1)) else { return };
+        let mut after_us = NEAR_US;
+        if let Some(line) = machine.map(|at| &self.machines[at].line) {
+            if world.w.now < line.up_cut_us {
+                return;
+            }
+            after_us = line.way_us(if let Up::Ask(bytes) = &up { bytes.len() } else { 300 }, &mut self.rng);
+            if world.w.now < line.late_us && self.rng.gen_bool(0.5) {
+                world.w.count(Kind::LateAsk);
+                after_us += self.rng.gen_range(500_000..7_000_000);
+            }
+        }
+        world.office_later(after_us, Happening::Up { machine, node, tag, up });
+    }
+
+    fn send_down(&mut self, world: &mut World, (machine, tag): (Option<usize>, u64), down: Down) {
+        let mut after_us = NEAR_US;
+        if let Some(line) = machine.map(|at| &self.machines[at].line) {
+            if world.w.now < line.lossy_us && self.rng.gen_bool(0.4) {
+                return world.w.count(Kind::LostAnswer);
+            }
+            after_us =
+                line.way_us(if let Down::Said(bytes) = &down { bytes.len() } else { 300 }, &mut self.rng);
+        }
+        world.office_later(after_us, Happening::Down { machine, tag, down });
+    }
+
+    pub(super) fn came_down(&mut self, world: &mut World, machine: Option<usize>, tag: u64, down: Down) {
+        world.w.trace.mix(world.w.now << 16 | 43 << 8);
+        if let Some(at) = machine {
+            if world.w.now < self.machines[at].line.down_cut_us {
+                return;
+            }
+            self.count_message(world, at);
+            self.answered(world, at, tag, &down);
+        }
+        self.call_answered(world, tag, down);
+    }
+
+    pub(super) fn at_node(&mut self, world: &mut World, from: (Option<usize>, u64), node: usize, up: Up) {
+        world.w.trace.mix(world.w.now << 16 | 44 << 8 | node as u64);
+        if let Some(at) = from.0 {
+            self.count_message(world, at);
+        }
+        let (host, foreign) = (&world.machines[node], world.is_foreign(node));
+        if host.paused_until > world.w.now {
+            let after_us = host.paused_until - world.w.now;
+            return world.office_later(after_us, Happening::Up { machine: from.0, node, tag: from.1, up });
+        }
+        let Some(live) = host.live.as_ref().filter(|live| live.serves() && !foreign) else {
+            if self.rng.gen_bool(0.7) {
+                self.send_down(world, from, Down::Failed);
+            }
+            return;
+        };
+        let (boot, since_us) = (live.boot, world.w.now);
+        let mut job =
+            Job { from, node, boot, since_us, ask: None, stage: Stage::Applying(0), current: false };
+        let request = match up {
+            Up::Call(pass, request) => {
+                let in_charge = |pass: &Pass| {
+                    let verdict = live.source(&world.w, OFFICE, |source| Ok(source.outpost()?.judge(pass)));
+                    verdict.is_ok_and(|verdict| verdict == Verdict::InCharge)
+                };
+                if !pass.as_ref().is_none_or(in_charge) {
+                    return self.send_down(world, from, Down::Failed);
+                }
+                Some(*request)
+            }
+            Up::Ask(bytes) => {
+                let asked = match Asked::decode(&bytes) {
+                    Ok(asked) => asked,
+                    Err(error) => {
+                        return world.w.watch.breach(Invariant::StopsWhenWrong, format!("an ask: {error}"));
+                    }
+                };
+                let (command, wall_ms) = (asked.command(), live.wall_ms(&world.w));
+                world.note(|| format!("n{} is asked by m{:?}: {}", node + 1, from.0, shortly(&asked.ask)));
+                job.ask = Some(asked.ask);
+                command.map(|command| self.ask_outpost(region::principal("office", OFFICE), command, wall_ms))
+            }
+        };
+        let tag = world.w.next_id();
+        if let (Some(request), Some(live)) = (request, &mut world.machines[node].live) {
+            job.stage = Stage::Commanding;
+            live.command_tagged(&mut world.w, tag, request);
+        }
+        self.jobs.insert(tag, job);
+    }
+
+    fn ask_outpost(
+        &mut self,
+        principal: Principal,
+        command: office_sync::Command,
+        wall_ms: i64,
+    ) -> CommandRequest {
+        self.request(
+            principal,
+            region::entity(EntityKind::Outpost, OFFICE),
+            AnyCommand::Outpost(command),
+            wall_ms,
+        )
+    }
+
+    /// Builds a new request, with an id derived from the wall time `wall_ms`.
+    pub(super) fn request(
+        &mut self,
+        principal: Principal,
+        target: EntityRef,
+        command: AnyCommand,
+        wall_ms: i64,
+    ) -> CommandRequest {
+        let millis = u64::try_from(wall_ms).unwrap_or(0);
+        let request_id = uuid::Builder::from_unix_timestamp_millis(millis, &self.rng.r#gen()).into_uuid();
+        let (workstation, hash, timeout_ms) = (String::new(), hash_of(request_id), COMMAND_WITHIN_MS);
+        CommandRequest {
+            principal,
+            workstation,
+            request_id,
+            attempt_number: 1,
+            hash,
+            target,
+            command,
+            timeout_ms,
+        }
+    }
+
+    /// Advances the nodes' jobs.
+    pub(super) fn work(&mut self, world: &mut World) {
+        for (tag, told) in std::mem::take(&mut world.w.told) {
+            let Some(mut job) = self.jobs.remove(&tag) else { continue };
+            job.stage = match told {
+                Told::Command(result) if job.ask.is_none() => {
+                    self.send_down(world, job.from, Down::Result(result));
+                    continue;
+                }
+                Told::Command(CallResult::Done { index, .. }) => Stage::Applying(index),
+                Told::Command(CallResult::Refused(refusal)) => {
+                    world.note(|| format!("an ask is refused: {}", refusal.reason));
+                    self.read_index(world, tag, job);
+                    continue;
+                }
+                Told::Read(true) => {
+                    job.current = true;
+                    self.lease.confirmed_us.insert(job.boot, job.since_us);
+                    Stage::Applying(0)
+                }
+                Told::Command(_) | Told::Read(false) => {
+                    self.send_down(world, job.from, Down::Failed);
+                    continue;
+                }
+            };
+            self.jobs.insert(tag, job);
+        }
+        let now = world.w.now;
+        self.jobs.retain(|_, job| world.w.boots[job.node] == Some(job.boot) && now < job.since_us + JOB_US);
+        let is_due = |job: &Job| {
+            let host = &world.machines[job.node];
+            let Some(live) = host.live.as_ref().filter(|live| live.serves() && host.paused_until <= now)
+            else {
+                return false;
+            };
+            match job.stage {
+                Stage::Commanding | Stage::Reading => false,
+                Stage::Applying(index) => live.applied() >= index,
+                Stage::Holding(index, until) => live.applied() > index || now >= until,
+            }
+        };
+        let due: Vec<u64> = self.jobs.iter().filter(|(_, job)| is_due(job)).map(|(tag, _)| *tag).collect();
+        for tag in due {
+            if let Some(job) = self.jobs.remove(&tag) {
+                self.answer(world, tag, job);
+            }
+        }
+    }
+
+    fn read_index(&mut self, world: &mut World, tag: u64, job: Job) {
+        if world.machines[job.node].live.as_mut().is_some_and(|live| live.read_tagged(&mut world.w, tag)) {
+            self.jobs.insert(tag, Job { stage: Stage::Reading, ..job });
+        } else {
+            self.send_down(world, job.from, Down::Failed);
+        }
+    }
+
+    fn answer(&mut self, world: &mut World, tag: u64, job: Job) {
+        let (Some(live), Some(ask)) = (&world.machines[job.node].live, &job.ask) else { return };
+        let said = match live.source(&world.w, OFFICE, |source| source.answer(ask)) {
+            Ok(said) => said,
+            Err(error) => {
+                unreadable(world, job.node, &error);
+                return self.send_down(world, job.from, Down::Failed);
+            }
+        };
+        let in_charge = said.standing.verdict == Verdict::InCharge;
+        let confirmed =
+            self.lease.confirmed_us.get(&job.boot).is_some_and(|at| job.since_us < at + CONFIRMED_US);
+        if !(job.current || (in_charge && confirmed)) {
+            return self.read_index(world, tag, job);
+        }
+        if in_charge {
+            let heard = Heard { office: OFFICE.to_owned(), generation: said.standing.generation, ago_ms: 0 };
+            self.lease.ledger.hear(&heard, world.w.now / 1_000);
+        }
+        let until = job.since_us + PULL_WAIT_MS * 1_000;
+        let waits = matches!(ask, Ask::Pull { wait: true, .. }) && world.w.now < until;
+        if waits && !said.frame.as_ref().is_none_or(Frame::is_news) {
+            self.jobs.insert(tag, Job { stage: Stage::Holding(said.standing.index, until), ..job });
+        } else {
+            self.send_down(world, job.from, said.encode().map_or(Down::Failed, Down::Said));
+        }
+    }
+
+    /// Lets the leader mark the office as offline when its server has been silent for a whole lease.
+    pub(super) fn keep_lease(&mut self, world: &mut World) {
+        let Some(node) =
+            world.ready_leader().filter(|node| world.machines[*node].paused_until <= world.w.now)
+        else {
+            return;
+        };
+        let Some(live) = world.machines[node].live.as_mut() else { return };
+        let now = world.w.now;
+        if now < self.lease.looked_us + LOOK_EVERY_US {
+            return;
+        }
+        self.lease.looked_us = now;
+        let Ok(outpost) = live.source(&world.w, OFFICE, |source| source.outpost()) else { return };
+        let wall_ms = live.wall_ms(&world.w);
+        for (_, lapse) in self.lease.ledger.look(live.role.term, [&outpost], now / 1_000, wall_ms) {
+            let request =
+                self.ask_outpost(region::principal("node", &(node + 1).to_string()), lapse, wall_ms);
+            let tag = world.w.next_id();
+            live.command_tagged(&mut world.w, tag, request);
+        }
+    }
+}
+
+/// Reports a read error as a violation, unless the node was damaged on purpose.
+pub(super) fn unreadable(world: &mut World, node: usize, error: &StorageError) {
+    if !world.machines[node].damaged {
+        world.w.watch_unreadable(node, &error.to_string());
+    }
+}
+
+fn shortly(ask: &Ask) -> String {
+    match ask {
+        Ask::Claim { .. } => "claim".to_owned(),
+        Ask::Tell(telling) => {
+            let sequences: Vec<u64> = telling.entries.iter().map(|entry| entry.sequence).collect();
+            format!("tell {sequences:?}, last: {}", telling.last)
+        }
+        other => format!("{other:?}"),
+    }
+}

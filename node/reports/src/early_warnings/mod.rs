@@ -1,0 +1,243 @@
+//! Early warnings of operational problems (R-P4; docs/administrator/early-warnings.md).
+//!
+//! The module is pure. A [`Hall`] forecasts a queue from its current state. A [`Watch`] is given the facts of
+//! recent weeks and the open cases, and detects all other warnings.
+//!
+//! People soon ignore a warning that is often wrong. So every warning requires a change that is both
+//! statistically significant and large enough to act on.
+
+mod answers;
+mod days;
+mod deadlines;
+mod drafts;
+mod queue;
+mod refusals;
+pub mod statistics;
+
+pub use days::Days;
+pub use queue::{Hall, Visitor, Window};
+
+use crate::{Fact, FactKind, Period, dimension::authority_meant};
+use jiff::civil::Date;
+use okno_domain::{
+    case::{Case, State},
+    catalogue::Catalogue,
+    directory::Directory,
+    time::{local_date, plus_days},
+};
+use std::collections::BTreeMap;
+
+/// The maximum number of cases that a warning lists. It also reports their total.
+pub const CASES_MAX: usize = 20;
+
+/// The kinds of early warning, most urgent first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Kind {
+    Queue,
+    Deadlines,
+    Authority,
+    Refusals,
+    Drafts,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Words {
+    pub ru: String,
+    pub en: String,
+}
+
+impl Words {
+    fn new(ru: String, en: String) -> Self {
+        Self { ru, en }
+    }
+}
+
+/// A case cited as evidence for a warning, with the date that is relevant to that warning.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Cited {
+    pub day: Date,
+    pub case: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Sign {
+    pub kind: Kind,
+    /// The office concerned; empty if the warning is based on all the observed offices.
+    pub office: String,
+    /// Code of the authority or service, or the officer's id.
+    pub subject: String,
+    pub title: Words,
+    /// The evidence: the measured values and the baseline they were compared with.
+    pub grounds: Words,
+    /// The cited cases with the earliest dates, at most [`CASES_MAX`].
+    pub cases: Vec<Cited>,
+    pub cases_total: usize,
+}
+
+impl Sign {
+    fn new(kind: Kind, subject: &str, title: Words, grounds: Words) -> Self {
+        let subject = subject.to_owned();
+        Self { kind, office: String::new(), subject, title, grounds, cases: Vec::new(), cases_total: 0 }
+    }
+
+    fn citing(self, cases: impl Iterator<Item = Cited>) -> Self {
+        let mut cases: Vec<Cited> = cases.collect();
+        cases.sort();
+        let cases_total = cases.len();
+        cases.truncate(CASES_MAX);
+        Self { cases, cases_total, ..self }
+    }
+
+    #[must_use]
+    pub fn at(self, office: &str) -> Self {
+        Self { office: office.to_owned(), ..self }
+    }
+}
+
+/// Formats a count with the matching Russian plural form, e.g. `3 дела`.
+fn counted(count: u64, forms: [&str; 3]) -> String {
+    let form = match (count % 10, count % 100) {
+        (_, 11..=14) => 2,
+        (1, _) => 0,
+        (2..=4, _) => 1,
+        _ => 2,
+    };
+    format!("{count} {}", forms[form])
+}
+
+/// Formats a number with one decimal place and a decimal comma.
+fn decimal(number: f64) -> String {
+    format!("{number:.1}").replace('.', ",")
+}
+
+/// The recent windows, in working days, that are compared with the preceding weeks, with their labels. One
+/// day detects a sudden change quickly, and five days give a small office enough data to detect one at all.
+const LATELY: [(f64, &str, &str); 2] = [
+    (1.0, "За последний рабочий день", "In the last working day"),
+    (5.0, "За пять рабочих дней", "In five working days"),
+];
+
+/// Collects facts and open cases, and detects every kind of warning except the queue warning.
+pub struct Watch<'a> {
+    days: Days,
+    catalogue: &'a Catalogue,
+    directory: &'a Directory,
+    /// The workload, by office and authority.
+    work: BTreeMap<(String, String), deadlines::Work>,
+    /// The interagency requests, by authority.
+    requests: BTreeMap<String, answers::Requests>,
+    /// A cache that maps an authority's name, as officers typed it, to its code in reports.
+    meant: BTreeMap<String, String>,
+    /// The authorities' decisions, by service.
+    decisions: BTreeMap<String, refusals::Decisions>,
+    /// The open drafts, by office.
+    drafts: BTreeMap<String, drafts::Drafts>,
+}
+
+impl<'a> Watch<'a> {
+    /// The kinds of facts that must be passed to [`Self::fact`].
+    pub const KINDS: [FactKind; 4] =
+        [FactKind::Accepted, FactKind::Done, FactKind::Requested, FactKind::Answered];
+
+    pub fn new(days: Days, catalogue: &'a Catalogue, directory: &'a Directory) -> Self {
+        let (work, requests, meant, decisions, drafts) = Default::default();
+        Self { days, catalogue, directory, work, requests, meant, decisions, drafts }
+    }
+
+    /// Returns the period whose facts must be passed to [`Self::fact`].
+    pub fn period(&self) -> Period {
+        Period { from: plus_days(self.days.today, -days::BEHIND), to: self.days.today }
+    }
+
+    /// Returns the range of deadlines for which open cases must be passed to [`Self::case`], in addition to
+    /// all drafts.
+    pub fn due(&self) -> Period {
+        let days = (0..=days::AHEAD).map(|days| plus_days(self.days.today, days));
+        let to = days.take_while(|day| self.days.end_of(*day) - self.days.now() <= deadlines::AHEAD).last();
+        Period { from: self.days.today, to: to.unwrap_or(self.days.today) }
+    }
+
+    fn work(&mut self, office: &str, service: &str) -> &mut deadlines::Work {
+        let authority = self.catalogue.service(service).map_or("", |service| &service.authority);
+        self.work.entry((office.to_owned(), authority.to_owned())).or_default()
+    }
+
+    fn requests(&mut self, typed: &str) -> &mut answers::Requests {
+        let meant = self
+            .meant
+            .entry(typed.to_owned())
+            .or_insert_with(|| authority_meant(self.catalogue, typed).to_owned());
+        self.requests.entry(meant.clone()).or_default()
+    }
+
+    /// Records a fact. Facts must be passed in order of their days, oldest first.
+    pub fn fact(&mut self, fact: &Fact) {
+        let at = self.days.at(fact.at_ms);
+        let lately = self.days.now() - at <= deadlines::BEHIND;
+        match fact.kind {
+            FactKind::Accepted if lately => {
+                self.drafts.entry(fact.office.clone()).or_default().works(&fact.officer)
+            }
+            FactKind::Done => {
+                if lately {
+                    self.work(&fact.office, &fact.service).done += 1;
+                }
+                self.decisions.entry(fact.service.clone()).or_default().add(at, fact);
+            }
+            FactKind::Requested => self.requests(&fact.authority).sent(fact),
+            FactKind::Answered => self.requests(&fact.authority).ended(fact),
+            _ => {}
+        }
+    }
+
+    /// Records the current state of an open case.
+    pub fn case(&mut self, case: &Case) {
+        let root = case.head();
+        if let (State::Draft, Some(opened)) = (case.state(), &root.opened) {
+            if let Some(own) = case.officer().filter(|own| !own.officer.is_empty()) {
+                let cited = Cited {
+                    day: local_date(opened.at_ms, self.days.offset_minutes),
+                    case: case.id().to_owned(),
+                };
+                self.drafts.entry(root.office.clone()).or_default().add(&own.officer, cited);
+            }
+        } else if let Some(deadline) = root.deadline().filter(|_| case.state().term_runs())
+            && self.due().holds(deadline.date)
+        {
+            let cited = Cited { day: deadline.date, case: case.id().to_owned() };
+            self.work(&root.office, &root.service).due.push(cited);
+        }
+    }
+
+    fn authority(&self, code: &str) -> Words {
+        match self.catalogue.authority(code) {
+            Some(known) => Words::new(known.short.ru.clone(), known.short.en.clone()),
+            None => Words::new(code.to_owned(), code.to_owned()),
+        }
+    }
+
+    fn service(&self, code: &str) -> Words {
+        match self.catalogue.service(code) {
+            Some(known) => Words::new(known.name.ru.clone(), known.name.en.clone()),
+            None => Words::new(code.to_owned(), code.to_owned()),
+        }
+    }
+
+    /// Returns the detected warnings, ordered by kind. Warnings about authorities and services are based on
+    /// all recorded facts and name no office.
+    pub fn signs(&self) -> Vec<Sign> {
+        let days = &self.days;
+        let work = self.work.iter();
+        let deadlines = work.filter_map(|((office, code), work)| {
+            Some(work.sign(days, code, &self.authority(code))?.at(office))
+        });
+        let slow =
+            self.requests.iter().filter_map(|(code, sent)| sent.sign(days, code, &self.authority(code)));
+        let refused =
+            self.decisions.iter().filter_map(|(code, made)| made.sign(days, code, &self.service(code)));
+        let drafts = self.drafts.iter().flat_map(|(office, drafts)| {
+            drafts.signs(self.directory).into_iter().map(|sign| sign.at(office))
+        });
+        deadlines.chain(slow).chain(refused).chain(drafts).collect()
+    }
+}

@@ -1,0 +1,110 @@
+//! The summary of quality ratings (R-I11): by criterion, by service, and how many were delivered to the
+//! federal monitoring system.
+
+use super::{
+    Ask, frame, office,
+    period::{self, CHOICES, Period},
+};
+use crate::{
+    error::{Shown, Trouble},
+    screens::{address, ratings::CRITERIA},
+    ui::{
+        Language,
+        parts::{Field, field, note, nothing},
+        time,
+    },
+    visit::Signed,
+};
+use axum::extract::Query;
+use maud::{Markup, html};
+use okno_client::v1;
+
+pub const PATH: &str = "/head/marks";
+
+/// Formats the mean rating of a criterion from the count of each score, or a dash if there are no ratings.
+fn mean(l: Language, criterion: Option<&v1::CriterionTally>) -> String {
+    let counts = criterion.map_or(&[][..], |criterion| &criterion.counts);
+    let sum: u64 = (1..).zip(counts).map(|(mark, count)| mark * count).sum();
+    match counts.iter().sum::<u64>() {
+        0 => "—".to_owned(),
+        count => format!("{:.2}", sum as f64 / count as f64).replace('.', l.t(",", ".")),
+    }
+}
+
+pub async fn show(signed: Signed, Query(mut ask): Query<Ask>) -> Shown<Markup> {
+    let l = signed.l;
+    let office = office(&signed, &ask)?;
+    if ask.period.is_empty() && ask.from.is_empty() {
+        "month".clone_into(&mut ask.period);
+    }
+    let today = time::today(office.utc_offset_minutes);
+    let wrong = l.t(
+        "Нужны две даты, например 01.12.2026 и 31.12.2026",
+        "Two dates, such as 01.12.2026 and 31.12.2026",
+    );
+    let period = Period::of(&ask, today).ok_or_else(|| Trouble::new(l, wrong))?;
+    let (from, to) = (period.from.to_string(), period.to.to_string());
+    let request = v1::GetMarkSummaryRequest {
+        read: None,
+        office: office.code.clone(),
+        from: from.clone(),
+        to: to.clone(),
+    };
+    let summary = signed.call(request).await?;
+    let total = summary.total.clone().unwrap_or_default();
+    let cards = [
+        (l.t("Оценено дел", "Cases rated"), total.cases),
+        (l.t("Передано в «Ваш контроль»", "Passed to the monitoring"), summary.passed),
+        (l.t("Ждут передачи", "Waiting to be passed"), summary.waiting),
+        (l.t("Не приняты там", "Rejected there"), summary.failed),
+        (l.t("Остаются в регионе", "Stay in the region"), summary.kept_only),
+    ];
+    let few = l.t(
+        "Пока оценено меньше трёх дел, баллы скрыты: по ним можно было бы узнать, кто их поставил.",
+        "Below three cases the marks are hidden: they would tell who gave them.",
+    );
+    let content = html! {
+        nav.choices aria-label=(l.t("Период", "Period")) {
+            @for (name, russian, english) in CHOICES.into_iter().filter(|(name, ..)| *name != "own") {
+                a href=(address(PATH, &[("office", &office.code), ("period", name)]))
+                    aria-current=[(name == period::name(&ask)).then_some("true")] { (l.t(russian, english)) }
+            }
+        }
+        form.inline method="get" action=(PATH) {
+            input type="hidden" name="office" value=(office.code);
+            (field(Field { name: "from", label: l.t("С", "From"), value: &time::day(&from), ..Field::default() }))
+            (field(Field { name: "to", label: l.t("по", "to"), value: &time::day(&to), ..Field::default() }))
+            button.second { (l.t("Показать", "Show")) }
+        }
+        dl.cards { @for (words, count) in cards { div { dt { (words) } dd { (count) } } } }
+        @if total.cases == 0 { (nothing(l.t("За эти дни оценок нет", "There are no marks of these days"))) }
+        @else if total.criteria.is_empty() { (note(l, false, few)) }
+        @else {
+            h2 #by-criterion { (l.t("По критериям", "By criterion")) }
+            div.wide tabindex="0" role="region" aria-labelledby="by-criterion" { table #criteria {
+                thead { tr {
+                    th { (l.t("Критерий", "Criterion")) } th.number { (l.t("Средний балл", "Mean")) }
+                    @for mark in 1..=5 { th.number { "«" (mark) "»" } }
+                } }
+                tbody { @for ((_, russian, english), one) in CRITERIA.into_iter().zip(&total.criteria) { tr {
+                    th scope="row" { (l.t(russian, english)) } td.number { strong { (mean(l, Some(one))) } }
+                    @for count in &one.counts { td.number { (count) } }
+                } } }
+            } }
+            h2 #by-service { (l.t("По услугам", "By service")) }
+            div.wide tabindex="0" role="region" aria-labelledby="by-service" { table #services.figures {
+                thead { tr {
+                    th { (l.t("Услуга", "Service")) } th.number { (l.t("Дел", "Cases")) }
+                    @for (_, russian, english) in CRITERIA { th.number { (l.t(russian, english)) } }
+                } }
+                tbody { @for service in &summary.services { tr {
+                    th scope="row" { (if service.name.is_empty() { &service.code } else { &service.name }) }
+                    td.number { (service.cases) }
+                    @for at in 0..CRITERIA.len() { td.number { (mean(l, service.criteria.get(at))) } }
+                } } }
+            } }
+            @if summary.services.iter().any(|service| service.criteria.is_empty()) { p { small { (few) } } }
+        }
+    };
+    Ok(frame(&signed, office, l.t("Оценки качества", "Quality marks"), content).await)
+}

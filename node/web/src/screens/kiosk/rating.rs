@@ -1,0 +1,108 @@
+//! Rating a service at the kiosk (R-I11): the visitor types or scans the case number, answers five questions
+//! and optionally gives a phone number.
+
+use super::{frame, keys, screen};
+use crate::{
+    error::Shown,
+    screens::ratings::{Sent, consent, questions, thanks},
+    server::App,
+    ui::{Language, parts::request},
+    visit::Device,
+};
+use axum::{
+    Form, Router,
+    routing::{get, post},
+};
+use maud::{Markup, html};
+use std::sync::Arc;
+
+pub const PATH: &str = "/kiosk/mark";
+
+pub fn routes() -> Router<Arc<App>> {
+    Router::new()
+        .route(PATH, get(begin).post(ask))
+        .route("/kiosk/mark/phone", post(phone))
+        .route("/kiosk/mark/give", post(give))
+}
+
+async fn begin(device: Device) -> Markup {
+    number(device.l, "")
+}
+
+/// Renders the case number screen, with an optional refusal message. The field is always empty and focused,
+/// because a scanner just types the digits and presses Enter.
+fn number(l: Language, refusal: &str) -> Markup {
+    let content = html! {
+        @if !refusal.is_empty() { div #trouble role="alert" { p { (refusal) } } }
+        form.code.long method="post" action=(PATH) {
+            label for="number" { (l.t("Наберите номер с расписки или поднесите её штрихкод к сканеру", "Type the number on your receipt, or hold its barcode to the scanner")) }
+            input #number name="number" inputmode="none" autocomplete="off" autofocus;
+            (keys::digits(l))
+        }
+    };
+    screen(l, l.t("Какое дело вы оцениваете?", "Which case do you rate?"), "/kiosk", content)
+}
+
+/// Returns the message displayed while the office is offline and cannot take ratings.
+const fn later(l: Language) -> &'static str {
+    l.t(
+        "Сейчас оценку принять нельзя. Её можно поставить позже, и из дома тоже.",
+        "Marks cannot be taken now. You can give yours later, also from home.",
+    )
+}
+
+async fn ask(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
+    let l = device.l;
+    let checked = match device.call(sent.check()).await {
+        Err(trouble) if trouble.reason.starts_with("MARK_") => return Ok(number(l, &trouble.text)),
+        Err(trouble) if trouble.waits_for_line() => return Ok(number(l, later(l))),
+        checked => checked?,
+    };
+    let content = html! {
+        form.ratings method="post" action=(if checked.survey { "/kiosk/mark/phone" } else { "/kiosk/mark/give" }) {
+            (request())
+            input type="hidden" name="number" value=(checked.number);
+            (questions(l))
+            button { (if checked.survey { l.t("Дальше", "Next") } else { l.t("Отправить оценку", "Send") }) }
+        }
+    };
+    Ok(screen(l, l.t("Оцените услугу", "Rate the service"), PATH, content))
+}
+
+async fn phone(device: Device, Form(sent): Form<Sent>) -> Markup {
+    let l = device.l;
+    let content = html! {
+        form.code method="post" action="/kiosk/mark/give" {
+            (request()) (sent.carried())
+            button.without { (l.t("Отправить оценку без телефона", "Send my marks without a number")) }
+        }
+        form.code.long method="post" action="/kiosk/mark/give" {
+            (request()) (sent.carried())
+            label for="phone" { (l.t("Или наберите мобильный номер", "Or type your mobile number")) }
+            input #phone name="phone" inputmode="none" autocomplete="off" aria-describedby="consent";
+            small #consent { (consent(l)) }
+            (keys::digits(l))
+        }
+    };
+    screen(
+        l,
+        l.t("Хотите ответить и на опрос по СМС?", "Would you answer a survey by text message?"),
+        PATH,
+        content,
+    )
+}
+
+async fn give(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
+    let l = device.l;
+    match device.call(sent.give()).await {
+        Err(trouble) if trouble.waits_for_line() => return Ok(number(l, later(l))),
+        given => given?,
+    };
+    let content = html! {
+        div.sorry { h1 { (thanks(l)) } }
+        nav.steps data-back="/kiosk/over" data-after="8" aria-label=(l.t("Шаги", "Steps")) {
+            a.button href="/kiosk/over" { (l.t("В начало", "Start again")) }
+        }
+    };
+    Ok(frame(l, thanks(l), content))
+}

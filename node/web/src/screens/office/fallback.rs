@@ -1,0 +1,58 @@
+//! Fallback pages for requests that an office server cannot serve. They do not look like errors, because the
+//! user did nothing wrong.
+
+use super::banner;
+use crate::{
+    error::Trouble,
+    server::App,
+    ui::{Language, page},
+    visit::{Signed, Visit},
+};
+use axum::{
+    extract::{FromRequestParts, Request, State},
+    middleware::Next,
+    response::{IntoResponse, Response},
+};
+use http::{Method, StatusCode, header};
+use maud::html;
+use std::sync::Arc;
+
+/// Middleware around every screen. It shows a fallback page if the office server has stopped serving, or if a
+/// page needs the link while the office is offline.
+pub async fn instead(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
+    let Some(news) = app.settings.news() else { return next.run(request).await };
+    let (mut parts, body) = request.into_parts();
+    let Ok(visit) = Visit::from_request_parts(&mut parts, &app).await;
+    let l = visit.l;
+    if let Some((title, what)) = banner::stopped(l, &news) {
+        return stopped(l, parts.uri.path(), title, what);
+    }
+    let response = next.run(Request::from_parts(parts.clone(), body)).await;
+    let refused = response.extensions().get::<Trouble>().filter(|_| parts.method == Method::GET);
+    let Some(trouble) = refused.filter(|trouble| trouble.waits_for_line()).cloned() else { return response };
+    // Render the full layout with the menu and the queue strip, so that the clerk can go on with other work.
+    let Ok(signed) = Signed::from_request_parts(&mut parts, &app).await else { return response };
+    let title = trouble.title();
+    let content = html! {
+        h1 { (title) }
+        p.nothing #line-needed { (trouble.text) }
+        p { (l.t("Без связи работают очередь, приём документов, открытые дела офиса и выдача.", "The queue, the reception, the office's open cases and handing out work without the line.")) }
+    };
+    (trouble.status, page::full(&signed, title, content)).into_response()
+}
+
+/// Renders the page displayed while the server serves nothing. Kiosks and boards do not show visitors the
+/// reason. The page reloads itself, because devices are unattended.
+fn stopped(l: Language, path: &str, title: &str, what: &str) -> Response {
+    let (title, what) = match path.starts_with("/kiosk") || path.starts_with("/board") {
+        true => (
+            l.t("Сейчас не работает", "Out of service"),
+            l.t("Пожалуйста, подойдите к сотруднику.", "Please ask the staff."),
+        ),
+        false => (title, what),
+    };
+    let content = html! { h1 { (title) } div #trouble role="alert" { p { (what) } } };
+    // Use 409. The script would retry a 503 for half a minute, and would give the form a new request id after
+    // a 422.
+    (StatusCode::CONFLICT, [(header::REFRESH, "15")], page::bare(l, title, content)).into_response()
+}

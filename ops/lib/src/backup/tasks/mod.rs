@@ -1,0 +1,615 @@
+//! A node's automatic backup tasks: they take a backup when one is due, archive the log in between, prune,
+//! and report the age of the newest backup.
+//!
+//! Nodes do not need to agree on which of them does the work. Each node ranks itself from its own view:
+//! connected followers by id, then the leader. Rank 0 acts as soon as work is due, and each further rank
+//! waits longer, so a node that is down or cannot reach the target is replaced.
+//!
+//! Conflicting views are harmless. On a shared target, a lock admits one writer at a time, and the node that
+//! acquires it first checks whether the work has been done in the meantime. A node without a target never
+//! takes part, and nodes with separate targets each maintain their own.
+//!
+//! The tasks block and run on four dedicated threads ([`Keeper::keep_backups`], [`Keeper::keep_archive`],
+//! [`Keeper::keep_files`], [`Keeper::keep_scrubbed`]). A hung target therefore delays nothing else, and the
+//! process exits without waiting for these threads.
+
+mod files;
+
+use super::{
+    BackupError, Phase, Watch,
+    archive::{self, Archiver, LogSource, Turn},
+    crypt::Recipients,
+    manifest::{self, Manifest},
+    now_ms,
+    objects::Stored,
+    retention::{self, Pruned},
+    scrub::{self, Damage, Scrubbed},
+    settings::BackupSection,
+    take::{Facts, Options, Source, take},
+    target::{Folder, Target, Work},
+    throttle,
+};
+use okno_storage::{files::Files, state::StateView};
+use std::{
+    path::PathBuf,
+    sync::{
+        Arc, Condvar, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::{Duration, Instant},
+};
+use uuid::Uuid;
+
+/// The age of the newest backup above which an alarm is raised (R-R6).
+pub const AGE_MAX: Duration = Duration::from_secs(24 * 3_600);
+/// The archive lag above which an alarm is raised. The promised lag is 10 s.
+pub const LAG_MAX: Duration = Duration::from_secs(30);
+/// The interval at which a node checks whether a backup is due.
+const LOOK_EVERY: Duration = Duration::from_secs(5);
+/// The extra delay per rank before a node takes a due backup, and (`ARCHIVE_PATIENCE`) before it takes over
+/// an archive that has no writer.
+const BACKUP_PATIENCE: Duration = Duration::from_secs(120);
+const ARCHIVE_PATIENCE: Duration = Duration::from_secs(4);
+/// The pause after a failed backup, and between backups taken because the archive has a gap.
+const RETRY_AFTER: Duration = Duration::from_secs(60);
+/// The interval at which a node checks whether a scrub is due. It is also the pause after a failed scrub.
+const SCRUB_LOOK_EVERY: Duration = Duration::from_secs(600);
+/// The time limit for copying files during a backup, if the archive can copy the rest later. Copying all
+/// files to a new target may take days, and the database must not be without a backup and an archive for that
+/// long.
+const FILES_WITHIN: Duration = Duration::from_secs(600);
+
+/// This node's view of the cluster's members, from which it computes its [`rank`].
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Sight {
+    pub own: u64,
+    pub leader: Option<u64>,
+    /// The members that this node is connected to, including itself.
+    pub connected: Vec<u64>,
+}
+
+/// Returns this node's position in the order in which nodes take on backup work, starting at 0. Returns
+/// `None` if there is no leader, in which case no work is started.
+pub fn rank(sight: &Sight) -> Option<u32> {
+    let leader = sight.leader?;
+    let mut order: Vec<u64> = sight.connected.clone();
+    order.sort_by_key(|id| (*id == leader, *id));
+    order.dedup();
+    order.iter().position(|id| *id == sight.own).and_then(|place| u32::try_from(place).ok())
+}
+
+/// The alarms that the backup tasks can raise on a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Trouble {
+    Target,
+    Failed,
+    Overdue,
+    Damaged,
+    ArchiveBehind,
+}
+
+/// The interface through which the backup tasks access their node.
+pub trait Node: LogSource + Source {
+    fn cluster(&self) -> Uuid;
+    fn generation(&self) -> u64;
+    fn sight(&self) -> Sight;
+    fn facts(&self) -> Facts;
+    /// Returns the node's data directory.
+    fn data(&self) -> PathBuf;
+    /// Returns the node's store of files outside the log, or `None` while it is unavailable.
+    fn store(&self) -> Option<&Files>;
+    /// Returns a view of the currently applied state.
+    fn view(&self) -> StateView;
+    /// Asks the node to retain the log after the index `behind`, as far as space allows, because it is not
+    /// archived yet.
+    fn keep_log(&self, behind: u64);
+    /// Raises an alarm with the given reason, or clears it if the reason is `None`.
+    fn trouble(&self, trouble: Trouble, reason: Option<String>);
+}
+
+/// The current values of the backup metrics.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct Figures {
+    /// The age of the newest backup in seconds; `None` if there is none or the target has never been reached.
+    pub age: Option<f64>,
+    /// The duration of the newest backup in seconds.
+    pub last_duration: f64,
+    /// The total size of the newest backup, and the size of the files that it added to the target.
+    pub bytes: f64,
+    pub new_bytes: f64,
+    pub taken_total: f64,
+    pub failed_total: f64,
+    pub archive_lag: f64,
+    pub archived_index: f64,
+    /// 1 while this node writes the archive.
+    pub archiving: f64,
+    /// The seconds since the last completed scrub; `None` if there has been none.
+    pub scrub_age: Option<f64>,
+    /// The number of damaged files that the last scrub found.
+    pub damaged: f64,
+}
+
+#[derive(Default)]
+struct State {
+    newest: Option<Manifest>,
+    taken: u64,
+    failed: u64,
+    /// The time of the last backup attempt; `None` if it succeeded.
+    tried: Option<Instant>,
+    /// A description of the archive's gap, if it has one. Archiving resumes only after a new backup.
+    gap: Option<String>,
+    archived: u64,
+    /// The applied index at startup. An archive that does not exist yet may start here.
+    unarchived: u64,
+    /// The last time at which the archive contained everything that this node had applied.
+    caught_up: Option<Instant>,
+    archiving: bool,
+    scrubbed: Option<Scrubbed>,
+    /// The reason why the file archive is lagging, if this node writes it and it is.
+    files_behind: Option<String>,
+    /// The last time at which the newest backup was found to be missing files.
+    lacked: Option<Instant>,
+}
+
+pub struct Keeper<N> {
+    pub node: N,
+    settings: BackupSection,
+    recipients: Recipients,
+    begun: Instant,
+    state: Mutex<State>,
+    stop: AtomicBool,
+    wake: (Mutex<()>, Condvar),
+}
+
+/// A [`Watch`] that cancels the operation when the node stops, and forwards everything else to `beside`.
+struct Stopping<'a> {
+    stop: &'a AtomicBool,
+    beside: &'a dyn Watch,
+}
+
+impl Watch for Stopping<'_> {
+    fn step(&self, step: &'static str) -> Result<(), BackupError> {
+        if self.stop.load(Ordering::Relaxed) {
+            return Err(BackupError::Stopped);
+        }
+        self.beside.step(step)
+    }
+    fn progress(&self, phase: Phase, done: u64, total: u64) {
+        self.beside.progress(phase, done, total);
+    }
+}
+
+impl<N: Node> Keeper<N> {
+    pub fn new(node: N, settings: BackupSection) -> Result<Arc<Self>, BackupError> {
+        let recipients = Recipients::parse(&settings.recipients)?;
+        let applied = node.applied();
+        if settings.archive {
+            // Retain the log from the start, so that the entries after the first backup still exist when it
+            // completes.
+            node.keep_log(applied);
+        }
+        Ok(Arc::new(Self {
+            node,
+            settings,
+            recipients,
+            begun: Instant::now(),
+            state: Mutex::new(State { unarchived: applied, ..State::default() }),
+            stop: AtomicBool::new(false),
+            wake: Default::default(),
+        }))
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        // The state holds only counters and times, which stay valid even if a thread panicked while holding
+        // the lock.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Stops all task loops, and cancels any running operation at its next step.
+    pub fn stop(&self) {
+        self.stop.store(true, Ordering::Relaxed);
+        let _guard = self.wake.0.lock().unwrap_or_else(PoisonError::into_inner);
+        self.wake.1.notify_all();
+    }
+
+    /// Sleeps for `time`. Returns false, possibly early, if the tasks have been stopped.
+    fn pause(&self, time: Duration) -> bool {
+        let until = Instant::now() + time;
+        let mut guard = self.wake.0.lock().unwrap_or_else(PoisonError::into_inner);
+        while !self.stop.load(Ordering::Relaxed) {
+            let left = until.saturating_duration_since(Instant::now());
+            if left.is_zero() {
+                return true;
+            }
+            guard = self.wake.1.wait_timeout(guard, left).unwrap_or_else(PoisonError::into_inner).0;
+        }
+        false
+    }
+
+    /// Opens this cluster's folder on the target. Fails if the target shares a medium with the data and the
+    /// settings do not allow that.
+    fn folder(&self) -> Result<Folder, BackupError> {
+        let target = Target::open(&self.settings.target)?;
+        if !self.settings.same_medium && !target.on_another_medium(&self.node.data())? {
+            return Err(BackupError::Refused(format!(
+                "{} lies on the medium of the data and would be lost with them: use another one, or allow it with \
+                 backup.same_medium",
+                target.root().display()
+            )));
+        }
+        Ok(target.folder(self.node.cluster()))
+    }
+
+    /// Takes backups whenever they are due, until stopped.
+    pub fn keep_backups(&self) {
+        throttle::be_humble();
+        while self.pause(LOOK_EVERY.min(self.settings.every / 4)) {
+            self.look();
+        }
+    }
+
+    /// Runs one check: reads the target's state, updates the alarms, and takes a backup if one is due on this
+    /// node.
+    pub fn look(&self) {
+        let folder = match self.folder() {
+            Ok(folder) => folder,
+            Err(error) => {
+                self.node.trouble(Trouble::Target, Some(error.to_string()));
+                self.tell_age();
+                return;
+            }
+        };
+        let same = self.settings.same_medium
+            && Target::open(&self.settings.target)
+                .and_then(|target| target.on_another_medium(&self.node.data()))
+                .is_ok_and(|another| !another);
+        let warning = same.then(|| {
+            format!(
+                "{} lies on the medium of the data: a lost disk takes both",
+                self.settings.target.display()
+            )
+        });
+        self.node.trouble(Trouble::Target, warning);
+        if let Err(error) = self.refresh(&folder) {
+            self.node.trouble(Trouble::Target, Some(error.to_string()));
+        }
+        self.tell_age();
+        if self.state().lacked.is_some_and(|found| found.elapsed() >= RETRY_AFTER) {
+            self.tell_lacking(&folder);
+        }
+        if !self.is_due() {
+            return;
+        }
+        let known = self.state().newest.as_ref().map(|m| m.id.clone()).unwrap_or_default();
+        self.state().tried = Some(Instant::now());
+        match self.run(&folder, Some(&known), &super::Silent) {
+            Ok(_) | Err(BackupError::Busy { .. } | BackupError::Stopped) => {}
+            Err(error) => tracing::error!(%error, "the backup that was due failed"),
+        }
+        self.tell_age();
+    }
+
+    /// Loads the newest readable manifest from the target, so that it is known even after the node restarts.
+    fn refresh(&self, folder: &Folder) -> Result<(), BackupError> {
+        let ids = super::target::names(&folder.backups())?;
+        let known = self.state().newest.as_ref().map(|m| m.id.clone());
+        for id in ids.iter().rev() {
+            if known.as_ref() == Some(id) {
+                return Ok(());
+            }
+            if let Ok(manifest) = Manifest::load(folder, id) {
+                self.state().newest = Some(manifest);
+                return Ok(());
+            }
+        }
+        self.state().newest = None;
+        Ok(())
+    }
+
+    fn age(newest: &Manifest) -> Duration {
+        Duration::from_millis(u64::try_from(now_ms() - newest.created_ms).unwrap_or_default())
+    }
+
+    fn tell_age(&self) {
+        let newest = self.state().newest.clone();
+        let reason = match newest {
+            Some(newest) if Self::age(&newest) > AGE_MAX => {
+                Some(format!("the newest backup is of {}", newest.created))
+            }
+            // A new cluster is allowed some time without a backup.
+            None if self.begun.elapsed() > AGE_MAX => Some("there is no backup".to_owned()),
+            Some(_) | None => None,
+        };
+        self.node.trouble(Trouble::Overdue, reason);
+    }
+
+    fn is_due(&self) -> bool {
+        let Some(rank) = rank(&self.node.sight()) else { return false };
+        let state = self.state();
+        if state.tried.is_some_and(|tried| tried.elapsed() < RETRY_AFTER.min(self.settings.every)) {
+            return false;
+        }
+        let patience = BACKUP_PATIENCE.min(self.settings.every) * rank;
+        match &state.newest {
+            None => self.begun.elapsed() >= patience,
+            Some(_) if state.gap.is_some() => true,
+            Some(newest) => Self::age(newest) >= self.settings.every + patience,
+        }
+    }
+
+    /// Takes a backup immediately, on an operator's request.
+    pub fn create(&self, watch: &dyn Watch) -> Result<Manifest, BackupError> {
+        let folder = self.folder()?;
+        match self.run(&folder, None, watch)? {
+            Some(manifest) => Ok(manifest),
+            None => Err(BackupError::Stopped),
+        }
+    }
+
+    /// Takes a backup and then prunes.
+    ///
+    /// For a scheduled backup, `unless_newer` is the id of the newest known backup, or empty if there is
+    /// none. If the target has a newer one, another node has done the work in the meantime, and this returns
+    /// `None`.
+    fn run(
+        &self,
+        folder: &Folder,
+        unless_newer: Option<&str>,
+        watch: &dyn Watch,
+    ) -> Result<Option<Manifest>, BackupError> {
+        let watch = Stopping { stop: &self.stop, beside: watch };
+        let facts = self.node.facts();
+        let holder = format!("node {}, process {}", facts.node, std::process::id());
+        let mut held = folder.take_on(Work::Backup, &holder)?;
+        if let Some(known) = unless_newer {
+            let newest = super::target::names(&folder.backups())?.pop();
+            if newest.is_some_and(|newest| newest.as_str() > known) {
+                self.refresh(folder)?;
+                return Ok(None);
+            }
+        }
+        let work = self.node.data();
+        let (rate, store) = (self.settings.rate.as_u64(), self.node.store());
+        let files_within = if self.settings.archive { FILES_WITHIN } else { Duration::MAX };
+        let options = Options { recipients: &self.recipients, rate, work: &work, store, files_within };
+        let taken = take(folder, &mut held, &self.node, &facts, &options, &watch);
+        let mut state = self.state();
+        match &taken {
+            Ok(manifest) => {
+                tracing::info!(
+                    id = manifest.id,
+                    index = manifest.index,
+                    bytes = manifest.bytes(),
+                    new_bytes = manifest.new_bytes,
+                    seconds = manifest.seconds,
+                    "backup taken"
+                );
+                state.taken += 1;
+                state.gap = None;
+                state.tried = None;
+                state.newest = Some(manifest.clone());
+                drop(state);
+                self.tell_lacking(folder);
+                match retention::prune(folder, &held, &self.settings.policy(), false, &watch) {
+                    Ok(pruned) if pruned == Pruned::default() => {}
+                    Ok(pruned) => tracing::info!(?pruned, "backups pruned"),
+                    // The backup itself succeeded, and the next one will prune.
+                    Err(error) => tracing::warn!(%error, "backups are not pruned"),
+                }
+            }
+            Err(BackupError::Stopped) => {}
+            Err(error) => {
+                state.failed += 1;
+                state.lacked = None;
+                state.tried = Some(Instant::now());
+                drop(state);
+                self.node.trouble(Trouble::Failed, Some(error.to_string()));
+            }
+        }
+        taken.map(Some)
+    }
+
+    /// Scrubs the target whenever a scrub is due, until stopped.
+    pub fn keep_scrubbed(&self) {
+        if self.settings.scrub_every.is_zero() {
+            return;
+        }
+        throttle::be_humble();
+        while self.pause(SCRUB_LOOK_EVERY.min(self.settings.scrub_every / 4)) {
+            self.scrub_turn(&super::Silent);
+        }
+    }
+
+    /// Runs one check: reads the last scrub's record, and scrubs if one is due and this node has rank 0. Two
+    /// nodes may scrub at the same time, which only duplicates reads.
+    pub fn scrub_turn(&self, watch: &dyn Watch) {
+        // An unavailable target has its own alarm.
+        let Ok(folder) = self.folder() else { return };
+        let known = scrub::last(&folder);
+        let due = scrub::due_in(known.as_ref(), self.settings.scrub_every, now_ms()).is_zero();
+        let found = if due && rank(&self.node.sight()) == Some(0) && self.state().newest.is_some() {
+            let watch = Stopping { stop: &self.stop, beside: watch };
+            match scrub::scrub(&folder, self.settings.rate.as_u64(), &watch) {
+                Ok(found) => {
+                    tracing::info!(found.files, found.bytes, found.damaged, "the backups were read again");
+                    Some(found)
+                }
+                Err(BackupError::Stopped) => return,
+                Err(error) => {
+                    tracing::warn!(%error, "the backups could not be read again");
+                    known
+                }
+            }
+        } else {
+            known
+        };
+        self.node.trouble(Trouble::Damaged, found.as_ref().and_then(Scrubbed::trouble));
+        self.state().scrubbed = found;
+    }
+
+    /// Archives the log until stopped.
+    pub fn keep_archive(&self) {
+        if !self.settings.archive {
+            return;
+        }
+        let mut writer = None;
+        let mut led = false;
+        while self.pause(self.settings.archive_every) {
+            self.archive_turn(&mut writer, &mut led);
+        }
+    }
+
+    /// Runs one archive cycle: appends to the archive if this node holds its lock, or takes the archive over
+    /// if its rank says so. `led` remembers whether the node was the leader in the previous cycle.
+    pub fn archive_turn(&self, writer: &mut Option<Archiver>, led: &mut bool) {
+        let sight = self.node.sight();
+        let leads = sight.leader == Some(sight.own);
+        // A new leader gives the archive up, to spare its CPU and disk, and takes it back only if no other node writes it.
+        if leads && !*led && sight.connected.len() > 1 {
+            *writer = None;
+        }
+        *led = leads;
+        let before = Instant::now();
+        let outcome = self.write_archive(writer, &sight);
+        let mut state = self.state();
+        state.archiving = writer.is_some();
+        match outcome {
+            Ok(Some(Turn::Caught(index))) => {
+                (state.archived, state.caught_up) = (index, Some(before));
+            }
+            Ok(Some(Turn::Gap { archived, detail })) => {
+                state.archived = archived;
+                tracing::warn!(archived, detail, "the archive goes on behind a new backup");
+                state.gap = Some(detail);
+            }
+            Ok(Some(Turn::Behind { archived })) => state.archived = archived,
+            Ok(Some(Turn::NoBackup) | None) => {}
+            Err(error) => {
+                *writer = None;
+                state.archiving = false;
+                tracing::warn!(%error, "the log is not archived");
+            }
+        }
+        let lag = self.lag(&state);
+        let behind = match state.archived {
+            0 => state.unarchived,
+            archived => archived,
+        };
+        let files_behind = state.files_behind.clone();
+        drop(state);
+        // Every node retains the unarchived log, because any of them may have to take over the archive.
+        self.node.keep_log(behind);
+        let reason = (lag > LAG_MAX).then(|| format!("nothing was archived for {} s", lag.as_secs()));
+        self.node.trouble(Trouble::ArchiveBehind, reason.or(files_behind));
+    }
+
+    /// Appends to the archive, first acquiring its lock if this node should take over. Returns `None` if this
+    /// node is not the writer.
+    fn write_archive(
+        &self,
+        writer: &mut Option<Archiver>,
+        sight: &Sight,
+    ) -> Result<Option<Turn>, BackupError> {
+        let folder = self.folder()?;
+        let watch = Stopping { stop: &self.stop, beside: &super::Silent };
+        if writer.is_none() {
+            let generation = self.node.generation();
+            // If the archive has grown, or covers everything applied here, another node is writing it.
+            let applied = self.node.applied();
+            let archived = archive::segments(&folder, generation)?.last().map_or(0, |name| name.to);
+            let reaches = archived > 0 && {
+                let mut state = self.state();
+                let grown = archived > state.archived;
+                state.archived = state.archived.max(archived);
+                if grown || archived >= applied {
+                    state.caught_up = Some(Instant::now());
+                }
+                grown || archived >= applied
+            };
+            let Some(rank) = rank(sight) else { return Ok(None) };
+            if rank > 0 && (reaches || self.lag(&self.state()) < ARCHIVE_PATIENCE * rank) {
+                return Ok(None);
+            }
+            let holder = format!("node {}, process {}", sight.own, std::process::id());
+            match folder.take_on(Work::Archive, &holder) {
+                Ok(held) => {
+                    *writer = Some(Archiver::new(folder, generation, self.recipients.clone(), held));
+                }
+                Err(BackupError::Busy { .. }) => return Ok(None),
+                Err(error) => return Err(error),
+            }
+        }
+        match writer {
+            Some(writer) => writer.turn(&self.node, &watch).map(Some),
+            None => Ok(None),
+        }
+    }
+
+    fn lag(&self, state: &State) -> Duration {
+        if state.newest.is_none() {
+            // The archive begins after a backup; a missing backup has its own alarm.
+            return Duration::ZERO;
+        }
+        state.caught_up.unwrap_or(self.begun).elapsed()
+    }
+
+    /// Lists the backups on the target, oldest first. Each id comes with its manifest and state, or with the
+    /// error from reading it.
+    #[expect(clippy::type_complexity, reason = "one list, made here and shown at once")]
+    pub fn list(
+        &self,
+    ) -> Result<Vec<(String, Result<(Manifest, retention::State), BackupError>)>, BackupError> {
+        let folder = Target::open(&self.settings.target)?.folder(self.node.cluster());
+        let listed = manifest::list(&folder)?;
+        let stored = Stored::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
+        let damage = Damage::on(&folder);
+        Ok(listed
+            .into_iter()
+            .map(|(id, manifest)| {
+                let told = manifest.map(|manifest| {
+                    let state = retention::state(&folder, &manifest, &stored, &damage);
+                    (manifest, state)
+                });
+                (id, told)
+            })
+            .collect())
+    }
+
+    pub fn target(&self) -> &std::path::Path {
+        &self.settings.target
+    }
+
+    pub fn figures(&self) -> Figures {
+        let state = self.state();
+        let newest = state.newest.as_ref();
+        Figures {
+            age: newest.map(|newest| Self::age(newest).as_secs_f64()),
+            last_duration: newest.map_or(0.0, |newest| newest.seconds),
+            bytes: newest.map_or(0.0, |newest| newest.bytes() as f64),
+            new_bytes: newest.map_or(0.0, |newest| newest.new_bytes as f64),
+            taken_total: state.taken as f64,
+            failed_total: state.failed as f64,
+            archive_lag: self.lag(&state).as_secs_f64(),
+            archived_index: state.archived as f64,
+            archiving: f64::from(u8::from(state.archiving)),
+            scrub_age: state.scrubbed.as_ref().map(|s| (now_ms() - s.at_ms).max(0) as f64 / 1e3),
+            damaged: state.scrubbed.as_ref().map_or(0.0, |s| s.damaged as f64),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn followers_come_first_in_order_of_their_ids() {
+        let at = |own, leader, connected: &[u64]| rank(&Sight { own, leader, connected: connected.to_vec() });
+        assert_eq!(at(1, Some(1), &[1, 2, 3]), Some(2), "the leader is last");
+        assert_eq!(at(2, Some(1), &[3, 1, 2]), Some(0));
+        assert_eq!(at(3, Some(1), &[1, 2, 3]), Some(1));
+        assert_eq!(at(3, Some(1), &[1, 3]), Some(0), "node 2 is away");
+        assert_eq!(at(1, Some(1), &[1]), Some(0), "alone");
+        assert_eq!(at(2, None, &[1, 2, 3]), None, "nobody leads");
+    }
+}
