@@ -77,3 +77,16 @@ pub(crate) fn cursor_from(bytes: &[u8]) -> Result<ListCursor, Failure> {
     };
     parsed().ok_or_else(Failure::page_token_stale)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cursors_come_back() {
+        let cursor = ListCursor { key: vec![0, 255, 1], entity: "case/1".into() };
+        assert_eq!(cursor_from(&cursor_bytes(&cursor)), Ok(cursor));
+        assert!(cursor_from(&[0, 0]).is_err());
+        assert!(cursor_from(&[0, 0, 0, 9, 1]).is_err());
+    }
+}

@@ -527,14 +527,6 @@ mod tests {
     use super::*;
 
     #[test]
-    fn cursors_come_back() {
-        let cursor = ListCursor { key: vec![0, 255, 1], entity: "case/1".into() };
-        assert_eq!(cursor_from(&cursor_bytes(&cursor)), Ok(cursor));
-        assert!(cursor_from(&[0, 0]).is_err());
-        assert!(cursor_from(&[0, 0, 0, 9, 1]).is_err());
-    }
-
-    #[test]
     fn filters_differ_in_their_canonical_form() {
         use v1::case_filter::{By, DeadlineFilter, OfficeFilter};
         let canonical = |by: By| filter_from(Some(&v1::CaseFilter { by: Some(by) })).map(|(_, text)| text);
