@@ -100,7 +100,7 @@ async fn main() {
             .collect();
         node.handle.propose(batch).expect("room");
     };
-    let before = nodes[l].handle.figures();
+    let before = nodes[l].handle.metrics();
     let began = Instant::now();
     let mut done = 0usize;
     propose(&nodes[l], in_flight);
@@ -118,7 +118,7 @@ async fn main() {
         "{done} commits in {took:.2} s: {:.0}/s, {in_flight} in flight, {bytes} bytes",
         done as f64 / took
     );
-    for ((name, after), (_, before)) in nodes[l].handle.figures().into_iter().zip(before) {
+    for ((name, after), (_, before)) in nodes[l].handle.metrics().into_iter().zip(before) {
         println!("  {name} {:.3}", if name.ends_with("_total") { (after - before) / took } else { after });
     }
 }

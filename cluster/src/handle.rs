@@ -16,7 +16,7 @@ use crate::{
         system,
     },
     status::{
-        ChangeError, Changed, ClusterStatus, MemberAlarm, MemberAlarms, MemberDigests, MemberStatus,
+        ChangeError, ClusterStatus, MemberAlarm, MemberAlarms, MemberDigests, MemberStatus, MembersChanged,
         NodePhase, TransferError,
     },
     transport::{ForwardError, ForwardHandler},
@@ -44,7 +44,7 @@ use uuid::Uuid;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Progress {
     /// True if the node is neither quarantined nor shutting down.
-    pub runs: bool,
+    pub running: bool,
     /// The number of raft thread turns. Ticks increase it even in an idle cluster.
     pub turns: u64,
     pub committed: u64,
@@ -96,7 +96,7 @@ impl ClusterHandle {
             return Err(ReadError::Overloaded);
         }
         let (id, answer) = self.hub.await_call();
-        let waiting = Waiting { hub: &self.hub, index, id: ReadId::Call(id) };
+        let waiting = WaitGuard { hub: &self.hub, index, id: ReadId::Call(id) };
         let request = ReadRequest { id: waiting.id, deadline_ms: u64::MAX };
         let mut answers = Answers::default();
         self.hub.waiters(|table| table.confirm(index, vec![request], &mut answers));
@@ -110,7 +110,7 @@ impl ClusterHandle {
 
     pub fn status(&self) -> ClusterStatus {
         let role = *self.hub.role.borrow();
-        let facts = self.hub.facts.lock().clone();
+        let facts = self.hub.raft_status.lock().clone();
         let (applied, time_ms) = self.hub.reader.applied();
         let (wall_ms, now_ms) = (self.hub.wall_ms(), self.hub.now_ms());
         let table = self.members();
@@ -138,7 +138,7 @@ impl ClusterHandle {
         // Read the applied watermark once, consistently; `applied` above may be slightly older. The raft
         // thread's values can be a tick old while apply continues, so raise them to the watermark: whatever
         // is applied is committed and in the log.
-        let mark = self.hub.reader.view().mark().ok();
+        let mark = self.hub.reader.view().position().ok();
         let committed = mark.as_ref().map_or(applied, |m| m.commit.max(m.index));
         ClusterStatus {
             node_id: self.hub.own,
@@ -169,9 +169,9 @@ impl ClusterHandle {
     pub fn progress(&self) -> Progress {
         let applied = self.hub.reader.applied().0;
         Progress {
-            runs: self.hub.is_open(),
+            running: self.hub.is_open(),
             turns: self.hub.count.turns.load(Relaxed),
-            committed: self.hub.facts.lock().commit.max(applied),
+            committed: self.hub.raft_status.lock().commit.max(applied),
             applied,
         }
     }
@@ -192,8 +192,8 @@ impl ClusterHandle {
     pub fn alarms(&self) -> Vec<MemberAlarms> {
         let mut all = self.hub.peers.lock().alarms(self.hub.now_ms());
         let alarms = self.hub.own_alarms.lock().to_vec();
-        all.push(MemberAlarms { node: self.hub.own, heard_ms_ago: 0, alarms });
-        all.sort_by_key(|said| said.node);
+        all.push(MemberAlarms { node: self.hub.own, age_ms: 0, alarms });
+        all.sort_by_key(|reported| reported.node);
         all
     }
 
@@ -203,8 +203,8 @@ impl ClusterHandle {
         let (ticket, answer) = self.hub.await_transfer();
         self.hub.push(Event::Transfer { ticket, to });
         // The driver has its own timeout. This one covers a raft thread that is stuck in disk I/O.
-        let patience = self.hub.settings.transfer_park + self.hub.settings.disk_slow * 2;
-        match tokio::time::timeout(patience, answer).await {
+        let timeout = self.hub.settings.transfer_park + self.hub.settings.disk_slow * 2;
+        match tokio::time::timeout(timeout, answer).await {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(TransferError::Closed),
             Err(_) => Err(TransferError::TimedOut),
@@ -219,19 +219,23 @@ impl ClusterHandle {
     /// Returns the cluster's generation and the initial value of its hash chain. A node that joined learns
     /// both from its first snapshot.
     pub fn origin(&self) -> (u64, [u8; 32]) {
-        let record = self.hub.copies.record();
+        let record = self.hub.snapshots.record();
         (record.later.generation, record.genesis_chain())
     }
 
     /// Makes one membership change, or with `dry_run` only reports its effect. Returns once the change is
     /// applied on this node. A node that does not lead returns `NotLeader` with a leader hint. To remove the
     /// leader itself, it transfers leadership and returns `NotLeader` with the new leader.
-    pub async fn change_members(&self, change: MemberChange, dry_run: bool) -> Result<Changed, ChangeError> {
+    pub async fn change_members(
+        &self,
+        change: MemberChange,
+        dry_run: bool,
+    ) -> Result<MembersChanged, ChangeError> {
         let (ticket, answer) = self.hub.await_change();
         self.hub.push(Event::Change { ticket, change: change.clone(), dry_run });
         // The driver has its own timeout. This one covers a raft thread that is stuck in disk I/O.
-        let patience = Duration::from_millis(CHANGE_WITHIN_MS) + self.hub.settings.disk_slow * 2;
-        let result = match tokio::time::timeout(patience, answer).await {
+        let timeout = Duration::from_millis(CHANGE_WITHIN_MS) + self.hub.settings.disk_slow * 2;
+        let result = match tokio::time::timeout(timeout, answer).await {
             Ok(Ok(result)) => result,
             Ok(Err(_)) => Err(ChangeError::Closed),
             Err(_) => {
@@ -250,9 +254,9 @@ impl ClusterHandle {
 
     /// Probes `node` at `address` and returns the error if it does not respond. `None` means that it responds
     /// or that this node cannot check.
-    pub async fn absent_from(&self, node: NodeId, address: &str) -> Option<String> {
+    pub async fn probe_address(&self, node: NodeId, address: &str) -> Option<String> {
         let transport = self.hub.transport.get().filter(|_| self.hub.is_open())?;
-        transport.reach(node, address.to_owned()).await.err().map(|error| error.to_string())
+        transport.probe(node, address.to_owned()).await.err().map(|error| error.to_string())
     }
 
     /// Forwards a call to another node over the batched peer stream and returns its response.
@@ -307,7 +311,8 @@ impl ClusterHandle {
             |node| node == self.hub.own || self.hub.transport.get().is_some_and(|t| t.connected(node));
         let members = self.hub.members.lock();
         let all = members.table().current.iter().map(|m| (m.node_id, members.level(m.node_id)));
-        all.filter(|(node, said)| !reached(*node) || said.is_none_or(|said| said < level)).collect()
+        all.filter(|(node, reported)| !reached(*node) || reported.is_none_or(|reported| reported < level))
+            .collect()
     }
 
     /// Records that the log is archived up to `index`. Later entries are retained for the archiver, within
@@ -360,7 +365,7 @@ impl ClusterHandle {
     }
 
     /// Returns metrics as (name, value). Names that end in `_total` are counters.
-    pub fn figures(&self) -> Vec<(&'static str, f64)> {
+    pub fn metrics(&self) -> Vec<(&'static str, f64)> {
         let c = &self.hub.count;
         let of = |n: &std::sync::atomic::AtomicU64| n.load(Relaxed) as f64;
         let (fsyncs, entries) = (of(&c.fsyncs), of(&c.entries));
@@ -376,7 +381,7 @@ impl ClusterHandle {
             ("raft_disk_full_messages_total", of(&c.disk_full_messages)),
             ("raft_reads_total", of(&c.reads)),
             ("raft_messages_refused_total", of(&c.refused_messages)),
-            ("markers_passed_over_total", of(&c.markers_passed_over)),
+            ("markers_passed_over_total", of(&c.markers_skipped)),
             ("raft_messages_dropped_total", of(&c.dropped_messages)),
             ("apply_slices_total", of(&c.apply_slices)),
             ("apply_entries_total", of(&c.applied)),
@@ -384,15 +389,15 @@ impl ClusterHandle {
             ("forwards_received_total", of(&c.forwards_received)),
             ("proposals_in_flight", self.hub.slots.proposals.load(Relaxed) as f64),
             ("proposals_in_flight_bytes", self.hub.slots.bytes.load(Relaxed) as f64),
-            ("snapshots_taken_total", of(&self.hub.copies.taken)),
-            ("snapshots_sent_total", of(&self.hub.copies.sent)),
-            ("snapshots_failed_total", of(&self.hub.copies.sent_failed)),
-            ("snapshots_installed_total", of(&self.hub.copies.installed)),
-            ("raft_log_first_index", self.hub.facts.lock().first_index as f64),
+            ("snapshots_taken_total", of(&self.hub.snapshots.taken)),
+            ("snapshots_sent_total", of(&self.hub.snapshots.sent)),
+            ("snapshots_failed_total", of(&self.hub.snapshots.sent_failed)),
+            ("snapshots_installed_total", of(&self.hub.snapshots.installed)),
+            ("raft_log_first_index", self.hub.raft_status.lock().first_index as f64),
             ("reads_in_flight", self.hub.slots.reads.load(Relaxed) as f64),
         ];
         if let Some(transport) = self.hub.transport.get() {
-            out.extend(transport.figures());
+            out.extend(transport.metrics());
         }
         out
     }
@@ -432,13 +437,13 @@ impl ClusterHandle {
 }
 
 /// Cancels a wait for an index when dropped, since that index may never be applied.
-struct Waiting<'a> {
+struct WaitGuard<'a> {
     hub: &'a Hub,
     index: u64,
     id: ReadId,
 }
 
-impl Drop for Waiting<'_> {
+impl Drop for WaitGuard<'_> {
     fn drop(&mut self) {
         if self.hub.table.lock().cancel(self.index, self.id) {
             self.hub.release_read();
@@ -478,12 +483,12 @@ impl Proposer for ClusterHandle {
 
     fn confirm_leadership(&self, shard: u16, ticket: u64) {
         let id = ReadId::Shard { shard, ticket };
-        let patience = self.hub.settings.read_timeout;
-        let request = ReadRequest { id, deadline_ms: self.hub.ms_of(system::monotonic() + patience) };
+        let timeout = self.hub.settings.read_timeout;
+        let request = ReadRequest { id, deadline_ms: self.hub.ms_of(system::monotonic() + timeout) };
         if self.hub.reserve_read() {
             self.hub.push(Event::Read(request));
         } else {
-            self.hub.tell(shard, ShardNotice::ReadDone { ticket, result: Err(ReadError::Overloaded) });
+            self.hub.notify(shard, ShardNotice::ReadDone { ticket, result: Err(ReadError::Overloaded) });
         }
     }
 

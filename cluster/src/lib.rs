@@ -29,15 +29,15 @@ pub mod start;
 pub mod status;
 pub mod transport;
 
-pub use crate::core::{event::Quarantine, moved::Moved};
+pub use crate::core::{event::Quarantine, moved::AddressOverrides};
 pub use api::NodeId;
 pub use handle::ClusterHandle;
 pub use settings::{ClusterSettings, FEATURE_LEVEL, RaftSection, level};
 pub use shell::fatal::{Fatal, ProcessExit};
 pub use start::{Cluster, ClusterError, ClusterParts};
 pub use status::{
-    ChangeError, Changed, ClusterStatus, MemberAlarm, MemberAlarms, MemberDigests, MemberPlan, MemberStatus,
-    NodePhase, QuorumPlan, REMEDY_NEWER_PROGRAM, REMEDY_REBUILD, TransferError,
+    ChangeError, ClusterStatus, MemberAlarm, MemberAlarms, MemberDigests, MemberPlan, MemberStatus,
+    MembersChanged, NodePhase, QuorumPlan, REMEDY_NEWER_PROGRAM, REMEDY_REBUILD, TransferError,
 };
 pub use transport::{
     ConnectError, ForwardError, ForwardHandler, PeerConnector, PeerIdentity, Transport, grpc::PeerService,

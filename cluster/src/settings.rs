@@ -1,15 +1,15 @@
 //! Timeouts and limits of the cluster layer. Each limit is defined here with its rationale (rule "every queue
 //! has a bound").
 
-use crate::core::{moved::Moved, retention::Retention};
-use okno_settings::{Bytes, Wrong, at_least, at_most, section};
+use crate::core::{moved::AddressOverrides, retention::Retention};
+use okno_settings::{Bytes, InvalidSetting, at_least, at_most, section};
 use std::time::Duration;
 
 /// The highest feature level that this release supports (rule "frozen formats"). [`level::known`] gives the
 /// one in effect for this process.
 pub use okno_storage::level::{self, FEATURE_LEVEL};
 /// The number of entries that a member may lag and still count as caught up.
-pub const CAUGHT_UP: u64 = 1_000;
+pub const CAUGHT_UP_LAG_MAX: u64 = 1_000;
 /// The version of the peer protocol. The handshake rejects peers with another version.
 pub const PROTOCOL: u32 = 1;
 
@@ -42,13 +42,13 @@ pub const BATCH_BYTES_MAX: usize = 4 << 20;
 pub const LINGER: Duration = Duration::from_millis(3);
 /// The pause after an apply slice while nobody waits for apply, as on a follower. One large batch costs far
 /// less than many small ones.
-pub const APPLY_REST: Duration = Duration::from_millis(5);
+pub const APPLY_PAUSE: Duration = Duration::from_millis(5);
 /// How long a snapshot is retained after its last use, in case another member needs it. It is also the pause
 /// after a failed attempt to take one.
-pub const COPY_KEPT_MS: u64 = 30_000;
+pub const SNAPSHOT_RETENTION_MS: u64 = 30_000;
 /// The number of consecutive failed transfers of a snapshot, for example over a broken link, after which a
 /// new one is taken.
-pub const COPY_FAILURES_MAX: u32 = 3;
+pub const SNAPSHOT_FAILURES_MAX: u32 = 3;
 /// The maximum number of messages queued for the raft thread. Raft retransmits dropped ones.
 pub const INBOX_MESSAGES_MAX: usize = 16_384;
 /// The maximum number of entries in one apply batch. It bounds the batch's memory and the delay of its
@@ -105,21 +105,24 @@ section! {
         snapshot_bytes_per_second: Bytes ["size, a second"] = Bytes(64 << 20),
             at_least(Bytes(64 << 10)).or(Bytes(0), "as fast as the network takes them");
     }
-    check = in_proportion;
+    check = check_timings;
 }
 
-fn in_proportion(raft: &RaftSection) -> Result<(), Wrong> {
+fn check_timings(raft: &RaftSection) -> Result<(), InvalidSetting> {
     if raft.tick.is_zero() {
-        return Err(Wrong::new("tick", "expected more than 0s"));
+        return Err(InvalidSetting::new("tick", "expected more than 0s"));
     }
     if raft.heartbeat < raft.tick {
-        return Err(Wrong::new("heartbeat", "expected at least raft.tick"));
+        return Err(InvalidSetting::new("heartbeat", "expected at least raft.tick"));
     }
     if raft.election_min < raft.heartbeat * 3 {
-        return Err(Wrong::new("election_min", "expected at least three heartbeats"));
+        return Err(InvalidSetting::new("election_min", "expected at least three heartbeats"));
     }
     if raft.election_max < raft.election_min + raft.tick * 2 {
-        return Err(Wrong::new("election_max", "expected at least two ticks more than raft.election_min"));
+        return Err(InvalidSetting::new(
+            "election_max",
+            "expected at least two ticks more than raft.election_min",
+        ));
     }
     Ok(())
 }
@@ -157,7 +160,7 @@ pub struct ClusterSettings {
     /// A leader transfers leadership if one append takes longer than this.
     pub disk_slow: Duration,
     /// New member addresses that were given to this node while it was stopped.
-    pub moved: Moved,
+    pub moved: AddressOverrides,
 }
 
 impl Default for ClusterSettings {
@@ -171,7 +174,7 @@ impl Default for ClusterSettings {
             read_timeout: Duration::from_secs(2),
             disk_hung: Duration::from_secs(10),
             disk_slow: Duration::from_secs(1),
-            moved: Moved::default(),
+            moved: AddressOverrides::default(),
         }
     }
 }

@@ -8,10 +8,10 @@ use crate::{
     core::{
         driver::{Driver, Timing},
         event::Quarantine,
-        log_view::Unreadable,
+        log_view::LogReadError,
         open::{self, OpenError, Opened as Stores},
         pins::Members,
-        turn::Turns,
+        turn::TurnRunner,
     },
     handle::ClusterHandle,
     settings::ClusterSettings,
@@ -21,8 +21,8 @@ use crate::{
         fatal::{EXIT_PANIC, Fatal},
         hub::{Hub, HubParts},
         raft_log,
-        raft_thread::{Hands, RaftThread},
-        snapshots::Copies,
+        raft_thread::{RaftThread, ThreadShell},
+        snapshots::Snapshots,
         system, watchdog,
     },
     status::NodePhase,
@@ -32,7 +32,8 @@ use crate::{
     },
 };
 use okno_storage::{
-    engine::Engine, error::StorageError, identity::Identity, log::LogStore, snapshot::Home, state::StateStore,
+    engine::Engine, error::StorageError, identity::Identity, log::LogStore, snapshot::DatabaseHome,
+    state::StateStore,
 };
 use parking_lot::Mutex;
 use std::{
@@ -76,7 +77,7 @@ pub struct ClusterParts {
     pub identity: Identity,
     /// The location of the node's databases, of which `engine` is the live one. If `None`, the node neither
     /// takes nor installs snapshots.
-    pub home: Option<Arc<dyn Home>>,
+    pub home: Option<Arc<dyn DatabaseHome>>,
     pub connector: Arc<dyn PeerConnector>,
     /// The handler of fatal errors: [`crate::ProcessExit`] in production.
     pub fatal: Arc<dyn Fatal>,
@@ -130,7 +131,7 @@ struct Opened {
     log: LogStore,
     state: StateStore,
     founded: bool,
-    unreadable: Unreadable,
+    unreadable: LogReadError,
     /// The raft driver, or `None` if the node is quarantined.
     driver: Option<Driver>,
 }
@@ -148,18 +149,18 @@ fn open(
     let hub = Hub::new(HubParts {
         own: record.node_id,
         settings,
-        members: Members::new(&record, table).told(moved),
+        members: Members::new(&record, table).with_overrides(moved),
         reader: state.reader(),
         fatal: parts.fatal,
         role: RoleState { term: record.term, role: Role::Follower { leader: None } },
         phase: NodePhase::Starting,
-        copies: Copies::new(parts.home, record.clone()),
+        snapshots: Snapshots::new(parts.home, record.clone()),
         runtime: tokio::runtime::Handle::current(),
     });
     let closed = match (why, &driver) {
         (Some(why), _) => Some(why),
-        (None, Err(wrong)) => {
-            Some(Quarantine { reason: wrong.reason.clone(), remedy: wrong.remedy.to_owned() })
+        (None, Err(invalid)) => {
+            Some(Quarantine { reason: invalid.reason.clone(), remedy: invalid.remedy.to_owned() })
         }
         (None, Ok(_)) => None,
     };
@@ -191,14 +192,14 @@ impl Opened {
             // A node that starts quarantined runs no threads or links. It only serves health and status.
             transport.close();
             for event in hub.inbox.close() {
-                hub.answer_unseen(event);
+                hub.reject_event(event);
             }
             return Ok(Arc::new(ClusterHandle::new(hub, self.cluster, threads)));
         };
         if hub.members.lock().pinned() {
-            hub.serving();
+            hub.set_serving();
         }
-        hub.look_at_pins();
+        hub.check_pins();
         hub.dial();
         let joined = self.identity.record().later.joined && self.identity.record().pins.is_empty();
         let state = Arc::new(Mutex::new(self.state));
@@ -215,8 +216,8 @@ impl Opened {
             digests,
         };
         let raft = RaftThread {
-            turns: Turns::new(driver),
-            hands: Hands {
+            turns: TurnRunner::new(driver),
+            shell: ThreadShell {
                 hub: hub.clone(),
                 log: self.log,
                 identity: self.identity,

@@ -43,7 +43,7 @@ impl NodePhase {
     }
     /// In the `Pinning` phase, returns a description of what the node waits for, and a remedy that may be
     /// empty.
-    pub fn waits(&self) -> Option<(String, &'static str)> {
+    pub fn waiting_for(&self) -> Option<(String, &'static str)> {
         let Self::Pinning { missing, refused_by } = self else { return None };
         if refused_by.is_empty() {
             return Some((format!("waiting for nodes {missing:?} before the first commit"), ""));
@@ -56,11 +56,11 @@ impl NodePhase {
     }
 
     /// Returns a one-line description of the phase, with its reason and remedy if it has them.
-    pub fn line(&self) -> String {
+    pub fn summary(&self) -> String {
         if let Self::Quarantined { reason, remedy } = self {
             return format!("quarantined: {reason}. {remedy}");
         }
-        match self.waits() {
+        match self.waiting_for() {
             Some((why, "")) => why,
             Some((why, remedy)) => format!("{why}. {remedy}"),
             None => self.name().to_owned(),
@@ -144,7 +144,7 @@ pub struct MemberAlarm {
 pub struct MemberAlarms {
     pub node: NodeId,
     /// The age of the report in milliseconds. It is 0 for this node.
-    pub heard_ms_ago: u64,
+    pub age_ms: u64,
     pub alarms: Vec<MemberAlarm>,
 }
 
@@ -156,7 +156,7 @@ pub struct QuorumPlan {
     /// The number of votes that make a majority.
     pub quorum: usize,
     /// The number of voters that have caught up and were heard from within the last 2 s.
-    pub able: usize,
+    pub healthy: usize,
 }
 
 /// The quorum before and after a membership change.
@@ -168,7 +168,7 @@ pub struct MemberPlan {
 
 /// The result of a membership change or of its dry run.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Changed {
+pub struct MembersChanged {
     /// The log index of the change, or `None` for a dry run.
     pub index: Option<u64>,
     pub plan: MemberPlan,
@@ -191,7 +191,7 @@ pub enum ChangeError {
     Address(#[from] AddressError),
     #[error(
         "{} of {} voters would be able to carry a quorum of {}",
-        .0.after.able, .0.after.voters.len(), .0.after.quorum
+        .0.after.healthy, .0.after.voters.len(), .0.after.quorum
     )]
     QuorumWouldBeLost(Box<MemberPlan>),
     #[error("node {node} lacks {behind} entries, or was not heard within 2 s")]
@@ -215,16 +215,16 @@ pub enum ChangeError {
 }
 
 /// A log index and a hash that must be the same on every member at that index.
-pub type Point = (u64, [u8; 32]);
+pub type HashPoint = (u64, [u8; 32]);
 
 /// The hashes that a member reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MemberDigests {
     pub node: NodeId,
     /// The last 16 hash chain values, taken at multiples of 1,024 and at markers, oldest first.
-    pub chains: Vec<Point>,
+    pub chains: Vec<HashPoint>,
     /// The digest of all rows at the newest marker that the member has processed.
-    pub digest: Option<Point>,
+    pub digest: Option<HashPoint>,
 }
 
 /// An error from a leadership transfer.

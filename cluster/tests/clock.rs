@@ -2,19 +2,19 @@
 
 use okno_cluster::{
     api::StampError,
-    core::clock::{AGREE_MS, ClockGuard, HEARD_WITHIN_MS, STEP_MS, TOLERANCE_MS, Verdict, stamp},
+    core::clock::{AGREE_MS, ClockCheck, ClockGuard, REPORT_TTL_MS, STEP_MS, TOLERANCE_MS, stamp},
 };
 use proptest::prelude::*;
 
 const NOW: u64 = 1_000_000;
 const WALL: i64 = 1_790_000_000_000;
 
-fn guard(voters: usize, offsets: &[i64]) -> Verdict {
+fn guard(voters: usize, offsets: &[i64]) -> ClockCheck {
     let mut guard = ClockGuard::new(voters);
     for (node, offset) in (2..).zip(offsets) {
-        guard.hear(node, WALL + offset, NOW);
+        guard.record(node, WALL + offset, NOW);
     }
-    guard.verdict(WALL, NOW)
+    guard.check(WALL, NOW)
 }
 
 proptest! {
@@ -70,12 +70,12 @@ proptest! {
     #[test]
     fn a_clock_not_heard_lately_does_not_count(offset in STEP_MS..STEP_MS * 10) {
         let mut guard = ClockGuard::new(3);
-        guard.hear(2, WALL - offset, NOW);
-        guard.hear(3, WALL - offset, NOW + 1);
-        prop_assert_eq!(guard.verdict(WALL, NOW + HEARD_WITHIN_MS).clocks, 3);
-        prop_assert_eq!(guard.verdict(WALL, NOW + HEARD_WITHIN_MS + 1).clocks, 2);
-        prop_assert_eq!(guard.offset(2, WALL, NOW + HEARD_WITHIN_MS + 1), None);
-        prop_assert_eq!(guard.verdict(WALL, NOW + HEARD_WITHIN_MS + 2), Verdict::alone(3));
+        guard.record(2, WALL - offset, NOW);
+        guard.record(3, WALL - offset, NOW + 1);
+        prop_assert_eq!(guard.check(WALL, NOW + REPORT_TTL_MS).clocks, 3);
+        prop_assert_eq!(guard.check(WALL, NOW + REPORT_TTL_MS + 1).clocks, 2);
+        prop_assert_eq!(guard.offset(2, WALL, NOW + REPORT_TTL_MS + 1), None);
+        prop_assert_eq!(guard.check(WALL, NOW + REPORT_TTL_MS + 2), ClockCheck::initial(3));
     }
 }
 
@@ -83,16 +83,16 @@ proptest! {
 #[test]
 fn a_leap_of_the_own_clock_is_held_back_before_anybody_is_heard_again() {
     let mut guard = ClockGuard::new(3);
-    guard.hear(2, WALL, NOW);
-    guard.hear(3, WALL, NOW);
+    guard.record(2, WALL, NOW);
+    guard.record(3, WALL, NOW);
     let (later, now) = (WALL + 40, NOW + 40);
     let leapt = later + 3 * 3_600_000;
-    let held = stamp(&guard.verdict(leapt, now), leapt, WALL);
+    let held = stamp(&guard.check(leapt, now), leapt, WALL);
     assert_eq!(held, Ok(later + TOLERANCE_MS));
     // With only two clocks, neither is known to be right, so the jump is refused at once.
     let mut guard = ClockGuard::new(3);
-    guard.hear(2, WALL, NOW);
-    assert_eq!(stamp(&guard.verdict(leapt, now), leapt, WALL), Err(StampError::ClockStep));
+    guard.record(2, WALL, NOW);
+    assert_eq!(stamp(&guard.check(leapt, now), leapt, WALL), Err(StampError::ClockStep));
     assert_eq!(guard.offset(2, later, now), Some(0), "the others' clocks run on");
 }
 

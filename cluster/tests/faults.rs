@@ -20,32 +20,32 @@ use parking_lot::{Condvar, Mutex};
 use std::sync::Arc;
 
 #[derive(Clone, Copy, PartialEq, Eq, Default)]
-enum Mood {
+enum DiskFault {
     #[default]
-    Well,
+    Healthy,
     /// Synced writes fail.
     Fails,
     /// Synced writes hang.
     Hangs,
     /// Synced writes report corruption.
-    Rots,
+    Corrupts,
 }
 
 /// An engine with injectable disk faults.
 #[derive(Clone, Default)]
-struct Breakable {
+struct FaultyEngine {
     store: MemoryEngine,
-    mood: Arc<(Mutex<Mood>, Condvar)>,
+    fault: Arc<(Mutex<DiskFault>, Condvar)>,
 }
 
-impl Breakable {
-    fn set(&self, mood: Mood) {
-        *self.mood.0.lock() = mood;
-        self.mood.1.notify_all();
+impl FaultyEngine {
+    fn set(&self, fault: DiskFault) {
+        *self.fault.0.lock() = fault;
+        self.fault.1.notify_all();
     }
 }
 
-impl Read for Breakable {
+impl Read for FaultyEngine {
     fn get(&self, cf: Cf, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
         self.store.get(cf, key)
     }
@@ -57,17 +57,17 @@ impl Read for Breakable {
     }
 }
 
-impl Engine for Breakable {
+impl Engine for FaultyEngine {
     fn write(&self, batch: Batch, sync: Sync) -> Result<(), StorageError> {
         if sync == Sync::Yes {
-            let mut mood = self.mood.0.lock();
-            while *mood == Mood::Hangs {
-                self.mood.1.wait(&mut mood);
+            let mut fault = self.fault.0.lock();
+            while *fault == DiskFault::Hangs {
+                self.fault.1.wait(&mut fault);
             }
-            if *mood == Mood::Fails {
+            if *fault == DiskFault::Fails {
                 return Err(StorageError::Engine("fsync: input/output error".into()));
             }
-            if *mood == Mood::Rots {
+            if *fault == DiskFault::Corrupts {
                 return Err(StorageError::Corrupt { what: "database", detail: "block checksum".into() });
             }
         }
@@ -81,8 +81,8 @@ impl Engine for Breakable {
     }
 }
 
-async fn one() -> (Disk<Breakable>, TestNode, u64) {
-    let disk = init::<Breakable>(1).await.remove(0);
+async fn one() -> (Disk<FaultyEngine>, TestNode, u64) {
+    let disk = init::<FaultyEngine>(1).await.remove(0);
     let node = TestNode::start(&disk).await;
     leader(&[&node]).await;
     let term = node.handle.role().term;
@@ -92,7 +92,7 @@ async fn one() -> (Disk<Breakable>, TestNode, u64) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_failed_fsync_ends_the_process() {
     let (disk, node, term) = one().await;
-    disk.engine.set(Mood::Fails);
+    disk.engine.set(DiskFault::Fails);
     let (_, data) = commit("case/1", term, CommitId::NONE, 10);
     node.handle.propose(vec![proposal(1, 1, term, data)]).expect("room");
     eventually("the end", || !node.fatal.0.lock().is_empty()).await;
@@ -117,7 +117,7 @@ async fn a_failed_fsync_ends_the_process() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn damage_that_the_raft_thread_meets_quarantines() {
     let (disk, mut node, term) = one().await;
-    disk.engine.set(Mood::Rots);
+    disk.engine.set(DiskFault::Corrupts);
     let (_, data) = commit("case/1", term, CommitId::NONE, 10);
     node.handle.propose(vec![proposal(1, 1, term, data)]).expect("room");
     let settled = node.settled(1).await;
@@ -128,21 +128,21 @@ async fn damage_that_the_raft_thread_meets_quarantines() {
         "{phase:?}"
     );
     assert!(node.fatal.0.lock().is_empty(), "the process goes on, to say so");
-    disk.engine.set(Mood::Well);
+    disk.engine.set(DiskFault::Healthy);
     node.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_hung_disk_answers_unknown_and_ends_the_process() {
     let (disk, mut node, term) = one().await;
-    disk.engine.set(Mood::Hangs);
+    disk.engine.set(DiskFault::Hangs);
     let (_, data) = commit("case/1", term, CommitId::NONE, 10);
     node.handle.propose(vec![proposal(1, 1, term, data)]).expect("room");
     let settled = node.settled(1).await;
     assert_eq!(settled[0].outcome, ProposalOutcome::Unknown(Unknown::DiskHung));
     eventually("the end", || !node.fatal.0.lock().is_empty()).await;
     assert!(node.fatal.0.lock()[0].starts_with(&format!("{EXIT_IO}: ")));
-    disk.engine.set(Mood::Well);
+    disk.engine.set(DiskFault::Healthy);
     node.stop().await;
 }
 
@@ -174,7 +174,7 @@ async fn a_log_shorter_than_its_identity_says_quarantines() {
     })
     .await;
     node.stop().await;
-    let lost = Disk { engine: Breakable::default(), ..disk.clone() };
+    let lost = Disk { engine: FaultyEngine::default(), ..disk.clone() };
     let node = TestNode::start(&lost).await;
     let phase = node.handle.phases().borrow().clone();
     assert!(
@@ -204,7 +204,7 @@ async fn an_entry_that_cannot_be_read_quarantines() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn room_is_bounded_and_comes_back() {
     let (disk, mut node, term) = one().await;
-    disk.engine.set(Mood::Hangs);
+    disk.engine.set(DiskFault::Hangs);
     // The disk hangs for less than the watchdog's timeout.
     let (_, data) = commit("case/1", term, CommitId::NONE, 10);
     let batch: Vec<_> = (0..1_000).map(|i| proposal(i, 1, term, data.clone())).collect();
@@ -214,7 +214,7 @@ async fn room_is_bounded_and_comes_back() {
         assert!(taken < 20_000, "no bound");
     }
     assert!(taken >= 16_000, "{taken}");
-    disk.engine.set(Mood::Well);
+    disk.engine.set(DiskFault::Healthy);
     let settled = node.settled(taken).await;
     // The first is applied. The others repeat a sequence number of their lane or have the wrong base.
     assert!(settled.iter().any(|s| matches!(s.outcome, ProposalOutcome::Applied { .. })));
@@ -242,7 +242,7 @@ async fn a_node_started_without_usable_data_is_closed_and_says_why() {
 async fn status_never_shows_applied_beyond_commit() {
     let (_disk, mut node, term) = one().await;
     let mut head = CommitId::NONE;
-    let mut looked = 0;
+    let mut polled = 0;
     for n in 0..200 {
         let (id, data) = commit("case/1", term, head, 10);
         head = id;
@@ -250,8 +250,8 @@ async fn status_never_shows_applied_beyond_commit() {
         node.settled(1).await;
         let status = node.handle.status();
         assert!(status.applied <= status.commit && status.commit <= status.last_index, "{status:?}");
-        looked += u64::from(status.applied > 1);
+        polled += u64::from(status.applied > 1);
     }
-    assert!(looked > 100, "{looked} statuses of an applied commit");
+    assert!(polled > 100, "{polled} statuses of an applied commit");
     node.stop().await;
 }

@@ -7,7 +7,7 @@ use crate::support::{
 };
 use bytes::Bytes;
 use okno_cluster::{
-    ChangeError, Changed, ClusterSettings, FEATURE_LEVEL, Moved, NodePhase,
+    AddressOverrides, ChangeError, ClusterSettings, FEATURE_LEVEL, MembersChanged, NodePhase,
     api::{ProposalOutcome, Proposer},
 };
 use okno_storage::{
@@ -18,7 +18,7 @@ use okno_storage::{
     level::BASE,
     members::{MemberChange, MemberRefusal},
     memory::MemoryEngine,
-    snapshot::{Candidate, CopyOf, Home, Manifest, Place, Receiver, SnapshotError, Source},
+    snapshot::{Candidate, DatabaseHome, Manifest, Receiver, SnapshotError, SnapshotOrigin, Source, Staging},
 };
 use std::{
     sync::{
@@ -37,8 +37,8 @@ fn short() -> ClusterSettings {
     short
 }
 
-fn figure(node: &TestNode, name: &str) -> f64 {
-    node.handle.figures().into_iter().find(|(n, _)| *n == name).map_or(-1.0, |(_, value)| value)
+fn metric(node: &TestNode, name: &str) -> f64 {
+    node.handle.metrics().into_iter().find(|(n, _)| *n == name).map_or(-1.0, |(_, value)| value)
 }
 
 /// Starts a single-node cluster at a feature level that allows membership changes.
@@ -69,11 +69,11 @@ async fn work(node: &mut TestNode, from: u64, count: u64) {
 
 /// Requests a change, retrying while another is in progress. The table shows a change shortly before it is
 /// settled.
-async fn change_members(node: &TestNode, change: MemberChange) -> Result<Changed, ChangeError> {
-    let asked = Instant::now();
+async fn change_members(node: &TestNode, change: MemberChange) -> Result<MembersChanged, ChangeError> {
+    let started = Instant::now();
     loop {
         match node.handle.change_members(change.clone(), false).await {
-            Err(ChangeError::InFlight) if asked.elapsed() < Duration::from_secs(30) => {
+            Err(ChangeError::InFlight) if started.elapsed() < Duration::from_secs(30) => {
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
             answer => return answer,
@@ -97,7 +97,7 @@ async fn equal(nodes: &[&TestNode]) {
 async fn one_becomes_three_and_one_again() {
     let (_disk, mut one, founders) = one().await;
     work(&mut one, 1, 400).await;
-    eventually("the log is cut", || figure(&one, "raft_log_first_index") > 100.0).await;
+    eventually("the log is cut", || metric(&one, "raft_log_first_index") > 100.0).await;
 
     // The second node is added, gets a snapshot and is promoted by the leader.
     let second = init_home(2, &founders).await;
@@ -117,7 +117,7 @@ async fn one_becomes_three_and_one_again() {
         change_members(&one, add(2, &second)).await,
         Err(ChangeError::Refused(MemberRefusal::Already(2)))
     );
-    assert_eq!(figure(&two, "snapshots_installed_total") as u64, 1, "it lacked what was cut");
+    assert_eq!(metric(&two, "snapshots_installed_total") as u64, 1, "it lacked what was cut");
     equal(&[&one, &two]).await;
 
     // The third node joins under load.
@@ -138,19 +138,19 @@ async fn one_becomes_three_and_one_again() {
     let gone = change_members(&one, MemberChange::Remove { node_id: 1 }).await;
     let Err(ChangeError::NotLeader { leader: Some(next) }) = gone else { panic!("{gone:?}") };
     assert!(next != 1);
-    let mut heir = if next == 2 { two } else { three };
+    let mut successor = if next == 2 { two } else { three };
     let other = 5 - next;
-    eventually("the heir is ready", || heir.leads()).await;
+    eventually("the heir is ready", || successor.leads()).await;
     eventually("it hears the others", || {
         // The removal is refused until enough members have been heard from.
-        heir.handle.status().members.iter().all(|m| m.connected && m.clock_offset_ms.is_some())
+        successor.handle.status().members.iter().all(|m| m.connected && m.clock_offset_ms.is_some())
     })
     .await;
-    let mut removed = change_members(&heir, MemberChange::Remove { node_id: 1 }).await;
-    let until = Instant::now() + crate::support::PATIENCE;
+    let mut removed = change_members(&successor, MemberChange::Remove { node_id: 1 }).await;
+    let until = Instant::now() + crate::support::TIMEOUT;
     while removed.is_err() && Instant::now() < until {
         tokio::time::sleep(Duration::from_millis(50)).await;
-        removed = change_members(&heir, MemberChange::Remove { node_id: 1 }).await;
+        removed = change_members(&successor, MemberChange::Remove { node_id: 1 }).await;
     }
     removed.expect("removed");
     eventually("the removed closes itself", || {
@@ -158,19 +158,19 @@ async fn one_becomes_three_and_one_again() {
     })
     .await;
     assert_eq!(
-        heir.handle.change_members(add(1, &second), true).await,
+        successor.handle.change_members(add(1, &second), true).await,
         Err(ChangeError::Refused(MemberRefusal::IdUsed(1)))
     );
 
     // Shrink to one member, which cannot be removed.
-    change_members(&heir, MemberChange::Remove { node_id: other }).await.expect("removed");
-    assert_eq!(voters(&heir), [next]);
+    change_members(&successor, MemberChange::Remove { node_id: other }).await.expect("removed");
+    assert_eq!(voters(&successor), [next]);
     assert!(matches!(
-        change_members(&heir, MemberChange::Remove { node_id: next }).await,
+        change_members(&successor, MemberChange::Remove { node_id: next }).await,
         Err(ChangeError::QuorumWouldBeLost(_))
     ));
-    work(&mut heir, 5_000, 10).await;
-    for node in [one, heir] {
+    work(&mut successor, 5_000, 10).await;
+    for node in [one, successor] {
         assert!(node.fatal.0.lock().is_empty());
         node.stop().await;
     }
@@ -198,10 +198,10 @@ async fn a_member_that_was_away_is_sent_a_copy_and_starts_from_it() {
     eventually("one of the two leads", || one.leads() || two.leads()).await;
     let (mut leader, two) = if one.leads() { (one, two) } else { (two, one) };
     work(&mut leader, 1, 300).await;
-    eventually("the log is cut", || figure(&leader, "raft_log_first_index") > 200.0).await;
+    eventually("the log is cut", || metric(&leader, "raft_log_first_index") > 200.0).await;
     let back = TestNode::start_home(&third, short()).await;
     equal(&[&leader, &two, &back]).await;
-    assert!(figure(&back, "snapshots_installed_total") >= 1.0);
+    assert!(metric(&back, "snapshots_installed_total") >= 1.0);
     back.stop().await;
 
     // The node restarts from the database that `identity` now names.
@@ -218,15 +218,15 @@ async fn a_member_that_was_away_is_sent_a_copy_and_starts_from_it() {
 }
 
 /// A home whose first snapshot is corrupted at the sender. Later ones are intact.
-struct Rotten {
-    home: Arc<dyn Home>,
+struct CorruptingHome {
+    home: Arc<dyn DatabaseHome>,
     taken: AtomicU64,
 }
 
 /// A snapshot source that flips one byte of each file.
-struct RottenSource(Arc<dyn Source>);
+struct CorruptSource(Arc<dyn Source>);
 
-impl Source for RottenSource {
+impl Source for CorruptSource {
     fn manifest(&self) -> &Manifest {
         self.0.manifest()
     }
@@ -239,16 +239,20 @@ impl Source for RottenSource {
     }
 }
 
-impl Home for Rotten {
+impl DatabaseHome for CorruptingHome {
     fn engine(&self) -> Arc<dyn Engine> {
         self.home.engine()
     }
-    fn take(&self, of: &CopyOf, pace: &mut dyn FnMut(u64) -> bool) -> Result<Arc<dyn Source>, SnapshotError> {
+    fn take(
+        &self,
+        of: &SnapshotOrigin,
+        pace: &mut dyn FnMut(u64) -> bool,
+    ) -> Result<Arc<dyn Source>, SnapshotError> {
         let whole = self.home.take(of, pace)?;
         let first = self.taken.fetch_add(1, Relaxed) == 0;
-        Ok(if first { Arc::new(RottenSource(whole)) } else { whole })
+        Ok(if first { Arc::new(CorruptSource(whole)) } else { whole })
     }
-    fn incoming(&self) -> Result<Box<dyn Place>, StorageError> {
+    fn incoming(&self) -> Result<Box<dyn Staging>, StorageError> {
         self.home.incoming()
     }
     fn candidate(&self, receiver: Receiver) -> Result<Candidate, SnapshotError> {
@@ -259,11 +263,12 @@ impl Home for Rotten {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_copy_that_rots_at_its_sender_is_not_sent_for_ever() {
     let disk = init_home(1, &[]).await;
-    let rotten = |home| -> Arc<dyn Home> { Arc::new(Rotten { home, taken: AtomicU64::new(0) }) };
+    let rotten =
+        |home| -> Arc<dyn DatabaseHome> { Arc::new(CorruptingHome { home, taken: AtomicU64::new(0) }) };
     let mut one = TestNode::start_home_as(&disk, short(), rotten).await;
     raised(&mut one).await;
     work(&mut one, 1, 400).await;
-    eventually("the log is cut", || figure(&one, "raft_log_first_index") > 100.0).await;
+    eventually("the log is cut", || metric(&one, "raft_log_first_index") > 100.0).await;
     let founders = vec![Member { node_id: 1, peer_address: disk.address.clone() }];
     let second = init_home(2, &founders).await;
     let two = TestNode::start_home(&second, short()).await;
@@ -271,8 +276,8 @@ async fn a_copy_that_rots_at_its_sender_is_not_sent_for_ever() {
         MemberChange::AddLearner { node_id: 2, peer_address: second.address.clone(), incarnation: None };
     change_members(&one, change).await.expect("added");
     eventually("the second is a voter", || voters(&one) == [1, 2] && voters(&two) == [1, 2]).await;
-    assert_eq!(figure(&two, "snapshots_installed_total") as u64, 1);
-    assert!(figure(&one, "snapshots_failed_total") >= 1.0 && figure(&one, "snapshots_taken_total") >= 2.0);
+    assert_eq!(metric(&two, "snapshots_installed_total") as u64, 1);
+    assert!(metric(&one, "snapshots_failed_total") >= 1.0 && metric(&one, "snapshots_taken_total") >= 2.0);
     equal(&[&one, &two]).await;
     for node in [one, two] {
         assert!(node.fatal.0.lock().is_empty());
@@ -298,8 +303,8 @@ async fn members_at_new_addresses_find_each_other() {
         disk.address = free_address().await;
     }
     let addresses = (1..).zip(disks.iter().map(|disk| disk.address.clone())).collect();
-    let told = Moved { since: ends.expect("three"), addresses };
-    nodes.push(TestNode::start_told(&disks[0], told).await);
+    let overrides = AddressOverrides { since: ends.expect("three"), addresses };
+    nodes.push(TestNode::start_with_overrides(&disks[0], overrides).await);
     for disk in &disks[1..] {
         nodes.push(TestNode::start(disk).await);
     }
@@ -319,8 +324,8 @@ async fn members_at_new_addresses_find_each_other() {
     })
     .await;
     // An address can be probed before it is used.
-    assert_eq!(nodes[0].handle.absent_from(2, &disks[1].address).await, None);
-    assert!(nodes[0].handle.absent_from(2, &free_address().await).await.is_some());
+    assert_eq!(nodes[0].handle.probe_address(2, &disks[1].address).await, None);
+    assert!(nodes[0].handle.probe_address(2, &free_address().await).await.is_some());
     for node in nodes {
         node.stop().await;
     }

@@ -82,7 +82,7 @@ impl Play {
                 self.world.now_ms += 20;
                 self.world.feed(node, vec![Event::Tick]);
             }
-            35..=74 => self.carry(),
+            35..=74 => self.deliver_one(),
             75..=84 => {
                 self.propose(node);
             }
@@ -115,11 +115,11 @@ impl Play {
             98 if self.rng.gen_bool(0.3) => self.crash(node),
             _ => self.revive(node),
         }
-        self.look();
+        self.observe();
     }
 
     /// Takes one message, possibly out of order, and delivers, drops or duplicates it.
-    fn carry(&mut self) {
+    fn deliver_one(&mut self) {
         if self.world.net.is_empty() {
             return;
         }
@@ -156,7 +156,7 @@ impl Play {
         }
     }
 
-    fn look(&mut self) {
+    fn observe(&mut self) {
         for seen in std::mem::take(&mut self.world.seen) {
             match seen {
                 Seen::Settled { node, settled } => {
@@ -173,8 +173,9 @@ impl Play {
                         ReadId::Call(n) | ReadId::Shard { ticket: n, .. } => n,
                     };
                     // A second response to the same read fails here.
-                    let (asked, before) = self.reads.remove(&number).expect("asked, and not answered before");
-                    assert_eq!(asked, node);
+                    let (reader, before) =
+                        self.reads.remove(&number).expect("asked, and not answered before");
+                    assert_eq!(reader, node);
                     match result {
                         Ok(index) => {
                             assert!(
@@ -209,14 +210,14 @@ impl Play {
         }
         for _ in 0..200 {
             self.world.tick(None);
-            self.look();
+            self.observe();
         }
         let leader = (1..=3).find(|n| self.leads(*n));
         let leader = leader.unwrap_or_else(|| panic!("no leader, ready:\n{}", self.world.status()));
         let last = self.propose(leader);
         for _ in 0..6 {
             self.world.tick(None);
-            self.look();
+            self.observe();
         }
         assert!(
             matches!(self.offered[&last].answer, Some(ProposalOutcome::Applied { .. })),
@@ -230,11 +231,11 @@ impl Play {
             .map(|n| n.log.entries(1, n.applied + 1, usize::MAX).expect("memory"))
             .collect();
         assert!(logs.windows(2).all(|w| w[0] == w[1]), "logs differ");
-        let mut stands = BTreeMap::new();
+        let mut logged = BTreeMap::new();
         for entry in logs[0].iter().filter(|e| e.data.starts_with(b"p")) {
-            assert!(stands.insert(entry.data.clone(), entry.index).is_none(), "a proposal stands twice");
+            assert!(logged.insert(entry.data.clone(), entry.index).is_none(), "a proposal stands twice");
         }
-        stands
+        logged
     }
 
     fn leads(&self, node: u64) -> bool {
@@ -254,22 +255,22 @@ struct Tally {
     terms: usize,
 }
 
-fn play(seed: u64, lying: bool, tally: &mut Tally) {
+fn play(seed: u64, lossy_disks: bool, tally: &mut Tally) {
     let mut play = Play::new(seed);
-    play.world.lying = lying;
+    play.world.lossy_disks = lossy_disks;
     // Most seeds start with an elected leader, and some without one.
     if !seed.is_multiple_of(4) {
         for _ in 0..60 {
             play.world.tick(None);
         }
-        play.look();
+        play.observe();
     }
     for _ in 0..STEPS {
         play.step();
     }
-    let stands = play.settle();
+    let logged = play.settle();
     for o in play.offered.values() {
-        let at = stands.get(&o.data).copied();
+        let at = logged.get(&o.data).copied();
         match &o.answer {
             Some(ProposalOutcome::Applied { index }) => {
                 assert_eq!(at, Some(*index), "acknowledged and lost: {o:?}");

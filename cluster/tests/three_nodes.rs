@@ -3,7 +3,7 @@
 #![allow(clippy::disallowed_methods, reason = "whole nodes run in real time")]
 
 use crate::support::{
-    Disk, PATIENCE, TestNode, commit, eventually, init, init_one, lane, leader, marker, proposal,
+    Disk, TIMEOUT, TestNode, commit, eventually, init, init_one, lane, leader, marker, proposal,
 };
 use bytes::Bytes;
 use okno_cluster::{
@@ -18,7 +18,7 @@ use okno_storage::{
 use std::time::{Duration, Instant};
 
 fn soon() -> Instant {
-    Instant::now() + PATIENCE
+    Instant::now() + TIMEOUT
 }
 
 async fn three() -> (Vec<Disk<MemoryEngine>>, Vec<TestNode>) {
@@ -111,18 +111,21 @@ async fn founds_orders_reads_forwards_and_hands_over() {
         text_en: "the disk is nearly full".into(),
     };
     nodes[0].handle.set_alarms(vec![wrong.clone()]);
-    let told = |n: &TestNode| n.handle.alarms().into_iter().find(|said| said.node == 1);
+    let reported = |n: &TestNode| n.handle.alarms().into_iter().find(|report| report.node == 1);
     eventually("the alarm is told", || {
-        nodes.iter().all(|n| told(n).is_some_and(|said| said.alarms.len() == 1))
+        nodes.iter().all(|n| reported(n).is_some_and(|report| report.alarms.len() == 1))
     })
     .await;
-    let heard = told(&nodes[1]).expect("just seen").alarms.remove(0);
-    assert_eq!((heard.kind, heard.severity, heard.since_ms), (wrong.kind, 2, wrong.since_ms));
-    assert_eq!(heard.text_en, wrong.text_en);
-    assert!(wrong.text_ru.starts_with(&heard.text_ru) && heard.text_ru.len() > 1_000, "cut to its bound");
+    let received = reported(&nodes[1]).expect("just seen").alarms.remove(0);
+    assert_eq!((received.kind, received.severity, received.since_ms), (wrong.kind, 2, wrong.since_ms));
+    assert_eq!(received.text_en, wrong.text_en);
+    assert!(
+        wrong.text_ru.starts_with(&received.text_ru) && received.text_ru.len() > 1_000,
+        "cut to its bound"
+    );
     nodes[0].handle.set_alarms(Vec::new());
     eventually("the alarm is gone", || {
-        nodes.iter().all(|n| told(n).is_some_and(|said| said.alarms.is_empty()))
+        nodes.iter().all(|n| reported(n).is_some_and(|report| report.alarms.is_empty()))
     })
     .await;
 
@@ -226,8 +229,8 @@ async fn a_member_made_anew_is_refused() {
         .zip(&disks)
         .map(|(id, d)| okno_storage::identity::Member { node_id: id, peer_address: d.address.clone() })
         .collect();
-    let anew = init_one::<MemoryEngine>(3, &members, 900);
-    let third = TestNode::start(&anew).await;
+    let reinitialised = init_one::<MemoryEngine>(3, &members, 900);
+    let third = TestNode::start(&reinitialised).await;
     let status = |n: &TestNode| n.handle.status();
     eventually("the others see the old one gone", || !status(&nodes[0]).members[2].connected).await;
     // Both peers reject it with that reason, so it closes itself and serves nothing.

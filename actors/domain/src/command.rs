@@ -1,4 +1,4 @@
-//! Command specifications. A [`Row`] states a command's gRPC methods, who may issue it, whether it begins or
+//! Command specifications. A [`CommandSpec`] states a command's gRPC methods, who may issue it, whether it begins or
 //! completes work, and the feature level it requires.
 //!
 //! Specifications are declared next to their commands with `rows!`, and a command without one does not
@@ -26,7 +26,7 @@ pub const APPLICANT: Callers = &["operator", "portal", "connector"];
 pub const OPERATOR: Callers = &["operator"];
 pub const CONNECTOR: Callers = &["connector"];
 /// Callers that manage the directory, catalogue and channels. An operator also needs the appropriate role.
-pub const KEEPERS: Callers = &["operator", "admin"];
+pub const ADMINS: Callers = &["operator", "admin"];
 /// The cluster's own nodes. No client certificate has this kind.
 pub const NODE: Callers = &["node"];
 
@@ -42,7 +42,7 @@ pub enum Class {
 
 /// The specification of a command: its methods, permitted callers, class and feature level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Row {
+pub struct CommandSpec {
     /// The paths of the gRPC methods that issue the command. Empty if no client issues it.
     pub methods: &'static [&'static str],
     pub callers: Callers,
@@ -53,16 +53,16 @@ pub struct Row {
 }
 
 /// Returns the specification of a command that begins new work.
-pub const fn begins(methods: &'static [&'static str], callers: Callers) -> Row {
-    Row { methods, callers, class: Class::New, level: level::BASE }
+pub const fn begins(methods: &'static [&'static str], callers: Callers) -> CommandSpec {
+    CommandSpec { methods, callers, class: Class::New, level: level::BASE }
 }
 
 /// Returns the specification of a command that continues or completes existing work.
-pub const fn completes(methods: &'static [&'static str], callers: Callers) -> Row {
-    Row { methods, callers, class: Class::Completion, level: level::BASE }
+pub const fn completes(methods: &'static [&'static str], callers: Callers) -> CommandSpec {
+    CommandSpec { methods, callers, class: Class::Completion, level: level::BASE }
 }
 
-impl Row {
+impl CommandSpec {
     /// Sets the required feature level, for a command introduced after the base level.
     pub const fn since(self, level: u32) -> Self {
         Self { level, ..self }
@@ -73,7 +73,7 @@ impl Row {
         if !self.callers.contains(&context.origin.principal.kind.as_str()) {
             return Err(access::denied(context));
         }
-        level::needs(self.level, context)
+        level::require(self.level, context)
     }
 }
 
@@ -82,10 +82,10 @@ macro_rules! rows {
     ($Command:ident { $($command:pat => $row:expr,)+ }) => {
         impl $Command {
             /// The specifications of all commands of this entity kind.
-            pub const ROWS: &[$crate::command::Row] = &[$($row),+];
+            pub const ROWS: &[$crate::command::CommandSpec] = &[$($row),+];
 
             /// Returns this command's specification.
-            pub const fn row(&self) -> $crate::command::Row {
+            pub const fn row(&self) -> $crate::command::CommandSpec {
                 match self {
                     $($command => $row,)+
                 }

@@ -19,7 +19,9 @@ use crate::{
     message::Message,
     number::CaseNumber,
     refusal::{COMPLAINT_CLOSED, COMPLAINT_UNKNOWN, TIMER_UNKNOWN, refuse},
-    register::{Word, allow_line, expect_text, place_wanted, quietly, unexpected, wrong},
+    register::{
+        RegisterMessage, allow_line, decision_of, expect_text, invalid_field, number_wanted, unexpected,
+    },
     rows as keys,
     time::{local_date, plus_days},
 };
@@ -72,11 +74,11 @@ pub struct Lodged {
     /// The authority, office or person complained about. May be empty.
     pub against: String,
     pub text: String,
-    pub case: Option<CaseNamed>,
+    pub case: Option<LinkedCase>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CaseNamed {
+pub struct LinkedCase {
     /// The case id. Empty if the officer who recorded the complaint may not read that case.
     pub id: String,
     pub number: Option<CaseNumber>,
@@ -137,8 +139,8 @@ pub enum Command {
 
 // Recording counts as completion, so that a complainant is not turned away while new work is blocked.
 rows! { Command {
-    Self::Record { .. } => completes(&["/okno.v1.ComplaintService/RecordComplaint"], OPERATOR).since(level::PAPERS),
-    Self::End { .. } => completes(&["/okno.v1.ComplaintService/EndComplaint"], OPERATOR).since(level::PAPERS),
+    Self::Record { .. } => completes(&["/okno.v1.ComplaintService/RecordComplaint"], OPERATOR).since(level::DOCUMENTS),
+    Self::End { .. } => completes(&["/okno.v1.ComplaintService/EndComplaint"], OPERATOR).since(level::DOCUMENTS),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -157,7 +159,7 @@ pub struct Complaint(Box<Root>);
 
 /// A complaint's deadline and whether it was missed.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Standing {
+pub struct DeadlineStatus {
     /// The deadline. `None` if the production calendar is not loaded for a year that the term spans.
     pub deadline: Option<Deadline>,
     /// True if the complaint is still open after its last day, or was ended after that day.
@@ -179,8 +181,13 @@ impl Complaint {
         recorded.map_or_else(String::new, |recorded| format!("{}/{}", self.0.number, recorded.on.year()))
     }
 
-    pub fn standing(&self, catalogue: &Catalogue, directory: &Directory, now_ms: i64) -> Standing {
-        let Some(Recorded { lodged, on, .. }) = &self.0.recorded else { return Standing::default() };
+    pub fn deadline_status(
+        &self,
+        catalogue: &Catalogue,
+        directory: &Directory,
+        now_ms: i64,
+    ) -> DeadlineStatus {
+        let Some(Recorded { lodged, on, .. }) = &self.0.recorded else { return DeadlineStatus::default() };
         let (deadline, day) = match &self.0.ended {
             Some(ended) => (ended.deadline.clone(), ended.on),
             None => {
@@ -189,7 +196,7 @@ impl Complaint {
                 (deadline, today(&lodged.office, directory, now_ms))
             }
         };
-        Standing { overdue: deadline.as_ref().is_some_and(|deadline| deadline.date < day), deadline }
+        DeadlineStatus { overdue: deadline.as_ref().is_some_and(|deadline| deadline.date < day), deadline }
     }
 
     fn office(&self) -> Result<&str, Refusal> {
@@ -206,13 +213,13 @@ impl Complaint {
         let on = on.unwrap_or(today);
         if on > today || on < plus_days(today, -BACK_DAYS_MAX) {
             let russian = "День регистрации — не позже сегодняшнего и не раньше чем год назад";
-            return Err(wrong("registered_on", russian, "today, or a day of the year before it"));
+            return Err(invalid_field("registered_on", russian, "today, or a day of the year before it"));
         }
         let by = context.origin.principal.clone();
         let recorded = Recorded { lodged: lodged.clone(), on, at_ms: context.now_ms, by };
         // This id cannot collide with a register's, because register codes contain no colon.
-        let sends = vec![place_wanted(format!("complaints:{}:{}", lodged.office, on.year()))];
-        Ok(Decision { sends, ..quietly(vec![Event::Recorded(Box::new(recorded))], ()) })
+        let sends = vec![number_wanted(format!("complaints:{}:{}", lodged.office, on.year()))];
+        Ok(Decision { sends, ..decision_of(vec![Event::Recorded(Box::new(recorded))], ()) })
     }
 }
 
@@ -235,7 +242,7 @@ impl Entity for Complaint {
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         match command {
             // The id is derived from the request, so this is a retry.
-            Command::Record { .. } if self.exists() => Ok(quietly(Vec::new(), ())),
+            Command::Record { .. } if self.exists() => Ok(decision_of(Vec::new(), ())),
             Command::Record { lodged, on } => Self::record(lodged, *on, context),
             Command::End { .. } if self.0.ended.is_some() => Err(refuse(COMPLAINT_CLOSED)),
             Command::End { outcome, answer, reference, on } => {
@@ -248,7 +255,11 @@ impl Entity for Complaint {
                 let on = on.unwrap_or(today);
                 if on > today || self.0.recorded.as_ref().is_some_and(|recorded| on < recorded.on) {
                     let russian = "День решения — не раньше регистрации и не позже сегодняшнего";
-                    return Err(wrong("ended_on", russian, "a day from that of registration to today"));
+                    return Err(invalid_field(
+                        "ended_on",
+                        russian,
+                        "a day from that of registration to today",
+                    ));
                 }
                 let ended = Ended {
                     outcome: outcome.clone(),
@@ -257,9 +268,11 @@ impl Entity for Complaint {
                     on,
                     at_ms: context.now_ms,
                     by: context.origin.principal.clone(),
-                    deadline: self.standing(context.catalogue, context.directory, context.now_ms).deadline,
+                    deadline: self
+                        .deadline_status(context.catalogue, context.directory, context.now_ms)
+                        .deadline,
                 };
-                Ok(quietly(vec![Event::Ended(Box::new(ended))], ()))
+                Ok(decision_of(vec![Event::Ended(Box::new(ended))], ()))
             }
         }
     }
@@ -271,8 +284,10 @@ impl Entity for Complaint {
         _context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         match message {
-            Message::Register(Word::PlaceGiven { number }) if self.exists() && self.0.number == 0 => {
-                Ok(quietly(vec![Event::Numbered { number: *number }], ()))
+            Message::Register(RegisterMessage::PlaceGiven { number })
+                if self.exists() && self.0.number == 0 =>
+            {
+                Ok(decision_of(vec![Event::Numbered { number: *number }], ()))
             }
             _ => Err(unexpected(source, message)),
         }
@@ -295,7 +310,7 @@ impl Entity for Complaint {
     }
 
     fn level(_event: &Event) -> u32 {
-        level::PAPERS
+        level::DOCUMENTS
     }
 
     fn root(&self) -> Root {

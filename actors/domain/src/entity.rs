@@ -16,7 +16,7 @@ use crate::{
     directory::Directory,
     level,
     message::Message,
-    office_sync::{Footing, Retelling, Told},
+    office_sync::{Precondition, Replay, SyncedEntry},
     refusal::{MESSAGE_UNEXPECTED, refuse},
 };
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
@@ -62,7 +62,7 @@ pub struct Context<'a> {
     /// The deciding entity.
     pub this: &'a EntityRef,
     /// The time stamped by the leader, in milliseconds since the Unix epoch. It is never before an earlier
-    /// decision of this entity, except in [`Entity::retell`], where it is the office's time of the offline
+    /// decision of this entity, except in [`Entity::replay`], where it is the office's time of the offline
     /// action.
     pub now_ms: i64,
     pub origin: &'a Origin,
@@ -97,7 +97,7 @@ impl Context<'_> {
 
     /// Returns the `n`-th pseudo-random number of this decision. It is evenly distributed, and the same on a
     /// retry.
-    pub fn chance(&self, n: u32) -> u64 {
+    pub fn random(&self, n: u32) -> u64 {
         let [high, low] = [0, 8].map(|at| {
             let bytes = *self.fresh_id(n).as_bytes();
             bytes[at..at + 8].iter().fold(0_u64, |sum, byte| sum << 8 | u64::from(*byte))
@@ -173,7 +173,7 @@ pub struct Row {
 
 pub use crate::rows::Table;
 
-/// The input that led to a decision, passed to [`Entity::kept`].
+/// The input that led to a decision, passed to [`Entity::body_writes`].
 #[derive(Debug)]
 pub enum Input<'a, E: Entity> {
     Command(&'a E::Command),
@@ -185,7 +185,7 @@ pub enum Input<'a, E: Entity> {
 /// ([`Table::Body`]), as part of the commit. A body never appears in an event and is never loaded with the
 /// entity. Events refer to it by number and SHA-256 ([`crate::exchange::BodyRef`]).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Kept<'a> {
+pub struct BodyWrite<'a> {
     /// The body's number, which the entity assigns and never reuses.
     pub number: u64,
     /// The bytes to store, or `None` to remove the body.
@@ -230,7 +230,7 @@ pub trait Entity: Clone + fmt::Debug + PartialEq + std::marker::Send + 'static {
     /// Returns the index rows of the root (`None`) or of a part, at most 9 each.
     fn rows(&self, part: Option<&str>) -> Vec<Row>;
     /// Returns the bodies that a decision's commit writes and removes. Called before its events are folded.
-    fn kept<'a>(&self, _input: &Input<'a, Self>, _events: &'a [Self::Event]) -> Vec<Kept<'a>> {
+    fn body_writes<'a>(&self, _input: &Input<'a, Self>, _events: &'a [Self::Event]) -> Vec<BodyWrite<'a>> {
         Vec::new()
     }
     /// Returns the lowest feature level at which the event may be written.
@@ -239,13 +239,13 @@ pub trait Entity: Clone + fmt::Debug + PartialEq + std::marker::Send + 'static {
     }
     /// Returns the preconditions of a decision that an office makes offline. Called before its events are
     /// folded.
-    fn footing(&self, _command: Option<&Self::Command>) -> Footing {
-        Footing::default()
+    fn precondition(&self, _command: Option<&Self::Command>) -> Precondition {
+        Precondition::default()
     }
     /// Replays an action that an office performed on this entity while offline ([`crate::office_sync`]).
     /// `context` has the action's original time, origin and request id, but the current catalogue and
     /// directory. A refusal becomes a task that retains the journal entry.
-    fn retell(&self, _told: &Told<'_>, _context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
+    fn replay(&self, _told: &SyncedEntry<'_>, _context: &Context<'_>) -> Result<Replay<Self>, Refusal> {
         Err(refuse(MESSAGE_UNEXPECTED).with("message", "told"))
     }
     /// Returns the placeholder reply for decisions without a caller (messages and timers).

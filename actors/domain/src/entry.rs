@@ -9,7 +9,7 @@
 
 use crate::{
     access,
-    command::{KEEPERS, begins, completes, rows},
+    command::{ADMINS, begins, completes, rows},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     exchange::sha256,
     level,
@@ -18,7 +18,9 @@ use crate::{
         ENTRY_CHANGED, OFFICE_UNKNOWN, REGISTER_CLOSED, REGISTER_ENTRY_STRUCK, REGISTER_ENTRY_UNKNOWN,
         REGISTER_LIMIT, REGISTER_UNKNOWN, TIMER_UNKNOWN, refuse,
     },
-    register::{Definition, Source, Word, expect_text, place_wanted, quietly, unexpected, words},
+    register::{
+        Definition, RegisterMessage, Source, decision_of, expect_text, number_wanted, unexpected, words,
+    },
     rows as keys,
     typed::with_known,
 };
@@ -93,12 +95,12 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Add { .. } => begins(&["/okno.v1.RegisterService/AddRegisterEntry"], KEEPERS).since(level::PAPERS),
+    Self::Add { .. } => begins(&["/okno.v1.RegisterService/AddRegisterEntry"], ADMINS).since(level::DOCUMENTS),
     Self::Correct { .. } =>
-        begins(&["/okno.v1.RegisterService/CorrectRegisterEntry"], KEEPERS).since(level::PAPERS),
+        begins(&["/okno.v1.RegisterService/CorrectRegisterEntry"], ADMINS).since(level::DOCUMENTS),
     // An entry published by mistake must be removable even when the disk is full.
     Self::Strike { .. } =>
-        completes(&["/okno.v1.RegisterService/StrikeRegisterEntry"], KEEPERS).since(level::PAPERS),
+        completes(&["/okno.v1.RegisterService/StrikeRegisterEntry"], ADMINS).since(level::DOCUMENTS),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -138,7 +140,7 @@ impl Entry {
         &self.words
     }
 
-    fn find_words(&mut self) {
+    fn index_words(&mut self) {
         let mut found = BTreeSet::new();
         let values = self.root.content.values.iter().filter(|_| self.root.number != 0);
         for word in values.flat_map(|value| words::of(&value.text)) {
@@ -161,11 +163,11 @@ impl Entry {
     }
 
     fn made(&self, content: NewEntry) -> Decision<Self> {
-        let sends = vec![place_wanted(self.register().to_owned())];
-        Decision { sends, ..quietly(vec![Event::Made(content)], ()) }
+        let sends = vec![number_wanted(self.register().to_owned())];
+        Decision { sends, ..decision_of(vec![Event::Made(content)], ()) }
     }
 
-    fn expect_standing(&self, reason: &str) -> Result<(), Refusal> {
+    fn expect_active(&self, reason: &str) -> Result<(), Refusal> {
         if self.root.struck.is_some() {
             return Err(refuse(REGISTER_ENTRY_STRUCK).with("number", self.root.number.to_string()));
         }
@@ -193,7 +195,7 @@ impl Entity for Entry {
         let definition = self.definition(context)?;
         match command {
             // The id is derived from the request, so this is a retry.
-            Command::Add { .. } if self.exists() => Ok(quietly(Vec::new(), ())),
+            Command::Add { .. } if self.exists() => Ok(decision_of(Vec::new(), ())),
             Command::Add { .. } if definition.closed => {
                 Err(refuse(REGISTER_CLOSED).with("register", self.register()))
             }
@@ -202,7 +204,7 @@ impl Entity for Entry {
                 Ok(self.made(NewEntry { office: office.clone(), case: String::new(), values }))
             }
             Command::Correct { values, reason, revision } => {
-                self.expect_standing(reason)?;
+                self.expect_active(reason)?;
                 if *revision != 0 && *revision != self.root.revision {
                     return Err(refuse(ENTRY_CHANGED).with("revision", self.root.revision.to_string()));
                 }
@@ -212,11 +214,11 @@ impl Entity for Entry {
                 let values = definition.typed(&self.root.content.values, values)?;
                 let changed = values != self.root.content.values;
                 let event = changed.then(|| Event::Corrected { values, reason: reason.clone() });
-                Ok(quietly(event.into_iter().collect(), ()))
+                Ok(decision_of(event.into_iter().collect(), ()))
             }
             Command::Strike { reason } => {
-                self.expect_standing(reason)?;
-                Ok(quietly(vec![Event::Struck { reason: reason.clone() }], ()))
+                self.expect_active(reason)?;
+                Ok(decision_of(vec![Event::Struck { reason: reason.clone() }], ()))
             }
         }
     }
@@ -228,13 +230,15 @@ impl Entity for Entry {
         _context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         match message {
-            Message::Register(Word::Enter(content)) if !self.exists() => {
+            Message::Register(RegisterMessage::Enter(content)) if !self.exists() => {
                 let mut decision = self.made(content.as_ref().clone());
-                decision.sends.push(Word::Entered.to(source.clone()));
+                decision.sends.push(RegisterMessage::Entered.to(source.clone()));
                 Ok(decision)
             }
-            Message::Register(Word::PlaceGiven { number }) if self.exists() && self.root.number == 0 => {
-                Ok(quietly(vec![Event::Numbered { number: *number }], ()))
+            Message::Register(RegisterMessage::PlaceGiven { number })
+                if self.exists() && self.root.number == 0 =>
+            {
+                Ok(decision_of(vec![Event::Numbered { number: *number }], ()))
             }
             _ => Err(unexpected(source, message)),
         }
@@ -256,7 +260,7 @@ impl Entity for Entry {
             root.revision += 1;
             root.changed_ms = meta.time_ms;
         }
-        self.find_words();
+        self.index_words();
     }
 
     fn touched(event: &Event) -> Vec<PartName> {
@@ -269,7 +273,7 @@ impl Entity for Entry {
     }
 
     fn level(_event: &Event) -> u32 {
-        level::PAPERS
+        level::DOCUMENTS
     }
 
     fn root(&self) -> Root {
@@ -282,7 +286,7 @@ impl Entity for Entry {
 
     fn load(id: &str, root: Root, _parts: Vec<(PartName, Part)>) -> Self {
         let mut entry = Self { root, ..Self::empty(id) };
-        entry.find_words();
+        entry.index_words();
         entry
     }
 

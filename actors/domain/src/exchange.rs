@@ -98,7 +98,7 @@ pub struct BodyRef {
 /// The error returned when a body that was read back differs from what was stored.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("body {number} of {holder} should be {expected}, and is {found}")]
-pub struct Disproved {
+pub struct BodyMismatch {
     pub holder: EntityRef,
     pub number: u64,
     pub expected: String,
@@ -117,12 +117,12 @@ impl BodyRef {
     }
 
     /// Verifies that `bytes` match the stored body's digest and size (R-I2).
-    pub fn prove(&self, bytes: &[u8]) -> Result<(), Disproved> {
+    pub fn verify(&self, bytes: &[u8]) -> Result<(), BodyMismatch> {
         let found = sha256(bytes);
         if found == self.sha256 && usize::try_from(self.bytes) == Ok(bytes.len()) {
             return Ok(());
         }
-        Err(Disproved {
+        Err(BodyMismatch {
             holder: self.holder.clone(),
             number: self.number,
             expected: hex(&self.sha256),
@@ -216,7 +216,7 @@ pub struct ChannelAnswer {
 
 /// An inbound message: one that an external system sent without being asked.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Letter {
+pub struct InboundMessage {
     /// The message's number within the channel.
     pub number: u64,
     /// The id that the sender gave the message.
@@ -239,7 +239,7 @@ pub fn case_of(id: &str) -> &str {
 }
 
 /// Returns the id of the `n`-th request made within the request or case `id`.
-pub fn within(id: &str, n: impl fmt::Display) -> String {
+pub fn child_id(id: &str, n: impl fmt::Display) -> String {
     format!("{id}.{n}")
 }
 

@@ -7,9 +7,10 @@
 
 use crate::{
     access,
-    command::{KEEPERS, begins, completes, rows},
+    command::{ADMINS, begins, completes, rows},
     entity::{
-        Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Principal, Refusal, Row,
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Principal,
+        Refusal, Row,
     },
     exchange::{BODY_BYTES_MAX, BodyRef, Content, LINE_MAX},
     level,
@@ -62,9 +63,9 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Put { .. } => begins(&["/okno.v1.FormService/PutForm"], KEEPERS).since(level::PAPERS),
+    Self::Put { .. } => begins(&["/okno.v1.FormService/PutForm"], ADMINS).since(level::DOCUMENTS),
     // A bad template can be reset even when the disk is full.
-    Self::Reset => completes(&["/okno.v1.FormService/ResetForm"], KEEPERS).since(level::PAPERS),
+    Self::Reset => completes(&["/okno.v1.FormService/ResetForm"], ADMINS).since(level::DOCUMENTS),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -167,7 +168,7 @@ impl Entity for Form {
     }
 
     fn level(_event: &Event) -> u32 {
-        level::PAPERS
+        level::DOCUMENTS
     }
 
     fn root(&self) -> Root {
@@ -189,10 +190,10 @@ impl Entity for Form {
         Vec::new()
     }
 
-    fn kept<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<Kept<'a>> {
+    fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<BodyWrite<'a>> {
         match (input, events) {
             (Input::Command(Command::Put { text, .. }), [Event::Changed(version)]) => {
-                vec![Kept { number: version.number.into(), body: Some(&text.0) }]
+                vec![BodyWrite { number: version.number.into(), body: Some(&text.0) }]
             }
             _ => Vec::new(),
         }

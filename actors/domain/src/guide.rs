@@ -9,12 +9,12 @@
 
 use crate::{
     access,
-    command::{KEEPERS, begins, rows},
+    command::{ADMINS, begins, rows},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     level,
     message::Message,
     refusal::{ENTRY_CHANGED, SERVICE_UNKNOWN, TIMER_UNKNOWN, refuse},
-    register::{quietly, unexpected, wrong},
+    register::{decision_of, invalid_field, unexpected},
     rows as keys,
     typed::{name_key, with_known},
 };
@@ -58,7 +58,7 @@ pub struct Article<'a> {
 /// Parses a guide into articles. A refusal gives the number of the invalid line.
 pub fn articles(text: &str) -> Result<Vec<Article<'_>>, Refusal> {
     let fault = |line: usize, russian: &str, english: &str| {
-        wrong("text", &format!("Строка {line}: {russian}"), &format!("line {line}: {english}"))
+        invalid_field("text", &format!("Строка {line}: {russian}"), &format!("line {line}: {english}"))
     };
     let heading_wanted = |line| {
         let russian = "нужен заголовок: «# Схема: …», «# Проверить: …» или «# Вопрос: …»";
@@ -116,7 +116,7 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Put { .. } => begins(&["/okno.v1.GuideService/PutGuide"], KEEPERS).since(level::PAPERS),
+    Self::Put { .. } => begins(&["/okno.v1.GuideService/PutGuide"], ADMINS).since(level::DOCUMENTS),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -170,17 +170,17 @@ impl Entity for Guide {
         }
         if text.len() > TEXT_BYTES_MAX {
             let russian = "Текст слишком длинный: помещается около 35 000 букв";
-            return Err(wrong("text", russian, &format!("at most {TEXT_BYTES_MAX} bytes in UTF-8")));
+            return Err(invalid_field("text", russian, &format!("at most {TEXT_BYTES_MAX} bytes in UTF-8")));
         }
         let articles = u32::try_from(articles(text)?.len()).unwrap_or(u32::MAX);
         let text = if articles == 0 { String::new() } else { text.replace("\r\n", "\n") };
         if text == self.root.text {
-            return Ok(quietly(Vec::new(), Reply { revision: self.root.revision, articles }));
+            return Ok(decision_of(Vec::new(), Reply { revision: self.root.revision, articles }));
         }
         if revision.is_some_and(|revision| revision != self.root.revision) {
             return Err(refuse(ENTRY_CHANGED).with("revision", self.root.revision.to_string()));
         }
-        Ok(quietly(vec![Event::Put { text }], Reply { revision: self.root.revision + 1, articles }))
+        Ok(decision_of(vec![Event::Put { text }], Reply { revision: self.root.revision + 1, articles }))
     }
 
     fn receive(
@@ -205,7 +205,7 @@ impl Entity for Guide {
     }
 
     fn level(_event: &Event) -> u32 {
-        level::PAPERS
+        level::DOCUMENTS
     }
 
     fn root(&self) -> Root {

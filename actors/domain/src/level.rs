@@ -18,7 +18,7 @@ pub const NUMBERS: u32 = 4;
 /// restore.
 pub const CALENDARS: u32 = 5;
 /// The level that adds files, printed forms, registers, complaints, guides and notices to applicants.
-pub const PAPERS: u32 = 6;
+pub const DOCUMENTS: u32 = 6;
 /// The level that adds verified signatures, data kinds, links to ESIA, feeds to state systems and quality
 /// ratings.
 pub const STATE: u32 = 7;
@@ -31,11 +31,11 @@ pub const fn allows(level: u32, needed: u32) -> bool {
 }
 
 /// Refuses if the cluster's feature level is below `needed`.
-pub fn needs(needed: u32, context: &Context<'_>) -> Result<(), Refusal> {
-    if allows(context.level, needed) { Ok(()) } else { Err(low(context.level, needed)) }
+pub fn require(needed: u32, context: &Context<'_>) -> Result<(), Refusal> {
+    if allows(context.level, needed) { Ok(()) } else { Err(too_low(context.level, needed)) }
 }
 
 /// Returns the refusal for a feature that requires a higher level than the cluster has.
-pub fn low(level: u32, needed: u32) -> Refusal {
+pub fn too_low(level: u32, needed: u32) -> Refusal {
     refuse(FEATURE_LEVEL_LOW).with("level", level.to_string()).with("needed", needed.to_string())
 }

@@ -5,7 +5,7 @@
 //! feature level in [`Message::level`].
 
 use crate::{
-    exchange::{ChannelAnswer, ChannelRequest, Letter},
+    exchange::{ChannelAnswer, ChannelRequest, InboundMessage},
     level,
     number::CaseNumber,
     office_sync,
@@ -46,7 +46,7 @@ pub enum Message {
     /// [`Message::ChannelAnswer`].
     RequestWithdrawn { id: String },
     /// Channel → case: an inbound message from an external system. Answered by [`Message::LetterTaken`].
-    ChannelLetter(Box<Letter>),
+    ChannelLetter(Box<InboundMessage>),
     /// Case → channel: the case has accepted the inbound message.
     LetterTaken { number: u64 },
     /// Case → channel: these bodies may be deleted (R-I2). Answered by [`Message::BodiesForgotten`].
@@ -69,24 +69,28 @@ pub enum Message {
     /// File → source: acknowledges a hold or release.
     FileNoted,
     /// A message between cases, register entries, complaints and the registers that number them.
-    Register(crate::register::Word),
+    Register(crate::register::RegisterMessage),
     /// Transfer register → case: an order concerning its handover. Answered by [`Message::TransferReport`].
     TransferOrder(Box<transfer::Order>),
     /// Case → transfer register: the case's handover status, sent after an order or after somebody changed
     /// it.
     TransferReport(Box<transfer::Report>),
     /// Office sync state → case, queue, draft or account: an action that the office performed on it offline.
-    /// It is passed to `Entity::retell` instead of `receive`. Answered by [`Message::Retold`].
-    Told(Arc<office_sync::Entry>),
+    /// It is passed to `Entity::retell` instead of `receive`. Answered by [`Message::Replayed`].
+    #[serde(rename = "Told")]
+    Synced(Arc<office_sync::Entry>),
     /// Confirms that an offline action was replayed. It includes the conflict if a person has to review it.
-    Retold(Option<Arc<office_sync::Finding>>),
+    #[serde(rename = "Retold")]
+    Replayed(Option<Arc<office_sync::Conflict>>),
     /// Office sync state → queue: the office server takes over the hall (`true`) or returns it (`false`).
-    /// Answered by [`Message::AloneNoted`].
-    Alone(bool),
+    /// Answered by [`Message::OfflineNoted`].
+    #[serde(rename = "Alone")]
+    Offline(bool),
     /// Queue → office sync state: acknowledges the change of the hall's owner.
-    AloneNoted(bool),
+    #[serde(rename = "AloneNoted")]
+    OfflineNoted(bool),
     /// Office sync state → queue: the office server that owned the hall was abandoned, and the tickets it
-    /// issued are unknown. Answered like `Alone(false)`.
+    /// issued are unknown. Answered like `Offline(false)`.
     HallLost,
 }
 
@@ -103,7 +107,7 @@ pub enum MessageRole {
 impl Message {
     pub const fn role(&self) -> MessageRole {
         match self {
-            Self::Register(word) => word.role(),
+            Self::Register(message) => message.role(),
             Self::CaseOpened { .. }
             | Self::OfficerWanted
             | Self::TransferOrder(_)
@@ -116,8 +120,8 @@ impl Message {
             | Self::NumberWanted
             | Self::BlockWanted
             | Self::FileHeld { .. }
-            | Self::Told(_)
-            | Self::Alone(_)
+            | Self::Synced(_)
+            | Self::Offline(_)
             | Self::HallLost
             | Self::FileReleased => MessageRole::Request,
             Self::Refused { .. }
@@ -131,22 +135,22 @@ impl Message {
             | Self::BodiesForgotten { .. }
             | Self::NumberGiven { .. }
             | Self::BlockGiven { .. }
-            | Self::Retold(_)
-            | Self::AloneNoted(_)
+            | Self::Replayed(_)
+            | Self::OfflineNoted(_)
             | Self::FileNoted => MessageRole::Answer,
         }
     }
 
     /// Returns true if the message may be dropped when its target has no room. The source then continues
     /// without it and asks again later.
-    pub const fn can_be_left_out(&self) -> bool {
+    pub const fn is_droppable(&self) -> bool {
         matches!(self, Self::NumberWanted)
     }
 
     /// Returns the message's name in logs and dead letters.
     pub const fn name(&self) -> &'static str {
         match self {
-            Self::Register(word) => word.name(),
+            Self::Register(message) => message.name(),
             Self::Refused { .. } => "refused",
             Self::CaseOpened { .. } => "case-opened",
             Self::TicketLinked { .. } => "ticket-linked",
@@ -172,10 +176,10 @@ impl Message {
             Self::FileHeld { .. } => "file-held",
             Self::FileReleased => "file-released",
             Self::FileNoted => "file-noted",
-            Self::Told(_) => "told",
-            Self::Retold(_) => "retold",
-            Self::Alone(_) => "alone",
-            Self::AloneNoted(_) => "alone-noted",
+            Self::Synced(_) => "told",
+            Self::Replayed(_) => "retold",
+            Self::Offline(_) => "alone",
+            Self::OfflineNoted(_) => "alone-noted",
             Self::HallLost => "hall-lost",
         }
     }
@@ -184,8 +188,8 @@ impl Message {
     pub fn level(&self) -> u32 {
         match self {
             Self::Refused { of, .. } => of.level(),
-            Self::Register(_) => level::PAPERS,
-            Self::TransferOrder(_) | Self::TransferReport(_) => level::PAPERS,
+            Self::Register(_) => level::DOCUMENTS,
+            Self::TransferOrder(_) | Self::TransferReport(_) => level::DOCUMENTS,
             Self::CaseOpened { .. }
             | Self::TicketLinked { .. }
             | Self::OfficerWanted
@@ -204,10 +208,12 @@ impl Message {
             Self::NumberWanted | Self::NumberGiven { .. } | Self::BlockWanted | Self::BlockGiven { .. } => {
                 level::NUMBERS
             }
-            Self::FileHeld { .. } | Self::FileReleased | Self::FileNoted => level::PAPERS,
-            Self::Told(_) | Self::Retold(_) | Self::Alone(_) | Self::AloneNoted(_) | Self::HallLost => {
-                level::OFFICES
-            }
+            Self::FileHeld { .. } | Self::FileReleased | Self::FileNoted => level::DOCUMENTS,
+            Self::Synced(_)
+            | Self::Replayed(_)
+            | Self::Offline(_)
+            | Self::OfflineNoted(_)
+            | Self::HallLost => level::OFFICES,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Mutants: bugs injected into the domain's rules to show that the simulator detects them. `okno-storage`
 //! names and selects mutants. The domain does not import that crate, so the runtime passes the selection on.
 //!
-//! Mutants are compiled only with the feature `mutants`, which no shipped binary has. Without it, [`is`] is
+//! Mutants are compiled only with the feature `mutants`, which no shipped binary has. Without it, [`is_active`] is
 //! `false` at compile time.
 
 /// A bug that can be injected into the domain.
@@ -38,17 +38,17 @@ mod chosen {
 
     /// Returns true if `fault` is the active mutant.
     #[inline]
-    pub fn is(fault: Fault) -> bool {
+    pub fn is_active(fault: Fault) -> bool {
         CHOSEN.load(Ordering::Relaxed) == fault as u8
     }
 }
 
 #[cfg(feature = "mutants")]
-pub use chosen::{choose, is};
+pub use chosen::{choose, is_active};
 
 /// Always returns false, because this build has no mutants.
 #[cfg(not(feature = "mutants"))]
 #[inline(always)]
-pub const fn is(_fault: Fault) -> bool {
+pub const fn is_active(_fault: Fault) -> bool {
     false
 }

@@ -27,7 +27,7 @@ pub struct CaseNumber(u64);
 
 /// The reason a text is not a valid case number.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum NotANumber {
+pub enum InvalidNumber {
     /// The text has characters other than digits and separators, or too few or too many digits.
     Form,
     /// The check digit does not match: a digit is wrong, or two adjacent digits are swapped.
@@ -36,9 +36,9 @@ pub enum NotANumber {
 
 impl CaseNumber {
     /// Returns the case number at a position within a series, or `None` if either is out of range.
-    pub fn of(series: u64, place: u64) -> Option<Self> {
-        let body = series.checked_mul(SERIES)?.checked_add(place)?;
-        if series == 0 || place >= SERIES {
+    pub fn of(series: u64, position: u64) -> Option<Self> {
+        let body = series.checked_mul(SERIES)?.checked_add(position)?;
+        if series == 0 || position >= SERIES {
             return None;
         }
         body.checked_mul(10)?.checked_add(u64::from(check_digit(body))).map(Self)
@@ -60,21 +60,21 @@ impl fmt::Display for CaseNumber {
 
 /// Parses a number as people type it, ignoring spaces, hyphens and a number sign.
 impl FromStr for CaseNumber {
-    type Err = NotANumber;
+    type Err = InvalidNumber;
 
-    fn from_str(text: &str) -> Result<Self, NotANumber> {
+    fn from_str(text: &str) -> Result<Self, InvalidNumber> {
         if text.len() > TEXT_BYTES_MAX {
-            return Err(NotANumber::Form);
+            return Err(InvalidNumber::Form);
         }
         let digits = typed::digits(&text.replace(['№', '#'], ""));
         if digits.len() < 11 || digits.starts_with('0') || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-            return Err(NotANumber::Form);
+            return Err(InvalidNumber::Form);
         }
-        let number: u64 = digits.parse().map_err(|_| NotANumber::Form)?;
+        let number: u64 = digits.parse().map_err(|_| InvalidNumber::Form)?;
         if u64::from(check_digit(number / 10)) == number % 10 {
             Ok(Self(number))
         } else {
-            Err(NotANumber::CheckDigit)
+            Err(InvalidNumber::CheckDigit)
         }
     }
 }
@@ -114,12 +114,12 @@ mod tests {
     fn series_and_places_have_their_bounds() {
         assert_eq!(CaseNumber::of(1, 0).map(|number| number.to_string().len()), Some(11));
         assert_eq!(CaseNumber::of(12, 7).map(|number| number.to_string().len()), Some(12));
-        for (series, place) in [(0, 1), (1, SERIES), (u64::MAX, 1)] {
-            assert_eq!(CaseNumber::of(series, place), None);
+        for (series, position) in [(0, 1), (1, SERIES), (u64::MAX, 1)] {
+            assert_eq!(CaseNumber::of(series, position), None);
         }
         for text in ["", "12345", "№", "1000000000a", "٠١٢٣٤٥٦٧٨٩٠", &"1".repeat(41), &"9".repeat(30)]
         {
-            assert_eq!(text.parse::<CaseNumber>(), Err(NotANumber::Form), "{text}");
+            assert_eq!(text.parse::<CaseNumber>(), Err(InvalidNumber::Form), "{text}");
         }
     }
 

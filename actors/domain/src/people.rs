@@ -9,7 +9,7 @@
 mod fields;
 mod search;
 
-pub use search::{NameKey, TypedName};
+pub use search::{NameKey, NameQuery};
 
 use crate::{catalogue::ReceiverKind, rows::ApplicantKey, since::Since};
 use jiff::civil::Date;
@@ -231,15 +231,15 @@ fn joined(identity: Option<&IdentityDocument>) -> String {
 /// identity document. Only letters and digits count. The key is hashed, because logs and tools display keys
 /// and must not reveal personal data. Returns `None` if the text has no letter or digit.
 pub fn applicant_key(text: &str) -> Option<ApplicantKey> {
-    let mut counts = false;
+    let mut non_empty = false;
     let mut hash = Sha256::new();
     hash.update(b"okno/applicant/1");
     let mut buffer = [0; 4];
-    for letter in text.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase) {
-        counts = true;
-        hash.update(letter.encode_utf8(&mut buffer).as_bytes());
+    for ch in text.chars().filter(|ch| ch.is_alphanumeric()).flat_map(char::to_uppercase) {
+        non_empty = true;
+        hash.update(ch.encode_utf8(&mut buffer).as_bytes());
     }
     let mut key = ApplicantKey::default();
     key.copy_from_slice(&hash.finalize()[..16]);
-    counts.then_some(key)
+    non_empty.then_some(key)
 }

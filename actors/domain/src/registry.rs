@@ -7,7 +7,7 @@
 //! [`Kind`], the unions [`AnyCommand`], [`AnyReply`] and [`AnyEvent`], the conversions in [`Registered`], and
 //! [`with_kind!`](crate::with_kind), which calls generic code for a `Kind` known only at run time.
 
-use crate::{command::Row, entity::Entity};
+use crate::{command::CommandSpec, entity::Entity};
 use serde::{Deserialize, Serialize};
 
 /// An entity kind listed in the registry. Converts its commands, replies and events to and from the `Any…`
@@ -78,14 +78,14 @@ macro_rules! registry {
             }
 
             /// Returns the command's specification.
-            pub const fn row(&self) -> Row {
+            pub const fn row(&self) -> CommandSpec {
                 match self {
                     $(Self::$Kind(command) => command.row(),)+
                 }
             }
 
             /// Returns the specifications of all commands of all kinds.
-            pub fn rows() -> impl Iterator<Item = &'static Row> {
+            pub fn rows() -> impl Iterator<Item = &'static CommandSpec> {
                 [$(<<crate::$module::$Type as Entity>::Command>::ROWS,)+].into_iter().flatten()
             }
         }
@@ -190,7 +190,7 @@ registry! { $
     18 "mark" Mark = rating::Mark;
     20 "reporting" Reporting = reporting::Reporting;
     21 "signatory" Signatory = signatory::Signatory;
-    22 "outpost" Outpost = office_sync::Outpost;
+    22 "outpost" Outpost = office_sync::OfficeSync;
 }
 
 impl From<Kind> for u8 {

@@ -10,15 +10,15 @@
 use crate::{
     access,
     channel::by_holder,
-    command::{KEEPERS, NODE, begins, rows},
+    command::{ADMINS, NODE, begins, rows},
     entity::{
-        Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row, Send,
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row, Send,
     },
     exchange::{BODY_BYTES_MAX, BodyRef, ChannelRequest, Content, LINE_MAX, Outcome},
     level,
     message::Message,
     refusal::{BODY_TOO_LARGE, REPORT_UNKNOWN, TIMER_UNKNOWN, refuse},
-    register::{quietly, unexpected, wrong},
+    register::{decision_of, invalid_field, unexpected},
     time::{DAY_MS, MINUTE_MS},
     typed::with_known,
 };
@@ -30,9 +30,9 @@ pub const ENTITY_ID: &str = "all";
 /// The maximum number of recipients of one schedule.
 pub const RECIPIENTS_MAX: usize = 20;
 /// How long a channel keeps trying to deliver an e-mail.
-const LETTER_LIFE_MS: i64 = 3 * DAY_MS;
+const EMAIL_TTL_MS: i64 = 3 * DAY_MS;
 /// The delay before an e-mail that no channel accepted may be offered again.
-const AGAIN_MS: i64 = 10 * MINUTE_MS;
+const RETRY_MS: i64 = 10 * MINUTE_MS;
 
 /// Returns true if `code` is a valid code, safe to use in URLs, file names and certificates.
 pub fn is_code(code: &str) -> bool {
@@ -41,7 +41,7 @@ pub fn is_code(code: &str) -> bool {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Sort {
+pub enum SettingKind {
     Report,
     /// A plan for one year. Its code is the year.
     Plan,
@@ -49,7 +49,7 @@ pub enum Sort {
     Partner,
 }
 
-impl Sort {
+impl SettingKind {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Report => "report",
@@ -71,10 +71,10 @@ impl Sort {
 
     /// Refuses a text that is too large. Call this before parsing it.
     pub fn expect_fits(self, text: &str) -> Result<(), Refusal> {
-        let most = self.bounds().1;
-        if text.len() > most {
-            let russian = format!("Файл слишком велик: не больше {} КБ", most / 1024);
-            return Err(wrong("text", &russian, &format!("at most {most} bytes")));
+        let max = self.bounds().1;
+        if text.len() > max {
+            let russian = format!("Файл слишком велик: не больше {} КБ", max / 1024);
+            return Err(invalid_field("text", &russian, &format!("at most {max} bytes")));
         }
         Ok(())
     }
@@ -83,7 +83,7 @@ impl Sort {
 /// One of the region's report configuration files.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Setting {
-    pub sort: Sort,
+    pub sort: SettingKind,
     pub code: String,
     pub text: String,
     pub changed_ms: i64,
@@ -91,15 +91,15 @@ pub struct Setting {
 
 /// The e-mails sent for a schedule's latest period.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Round {
+pub struct Mailing {
     pub schedule: String,
     /// The last day of the period.
     pub until: Date,
-    pub letters: Vec<Letter>,
+    pub letters: Vec<Email>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Letter {
+pub struct Email {
     pub to: String,
     /// The number of the e-mail's stored body.
     pub number: u64,
@@ -111,13 +111,13 @@ pub struct Letter {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Stores a configuration file. An empty text removes it.
-    Put { sort: Sort, code: String, text: String },
+    Put { sort: SettingKind, code: String, text: String },
     /// A node offers a report e-mail for sending. `body` is the request for the mail connector.
     Offer { schedule: String, until: Date, to: String, channel: String, body: Content },
 }
 
 rows! { Command {
-    Self::Put { .. } => begins(&["/okno.v1.ReportService/PutReportSetting"], KEEPERS).since(level::STATE),
+    Self::Put { .. } => begins(&["/okno.v1.ReportService/PutReportSetting"], ADMINS).since(level::STATE),
     Self::Offer { .. } => begins(&[], NODE).since(level::STATE),
 } }
 
@@ -127,9 +127,9 @@ rows! { Command {
 pub enum Event {
     Put(Arc<Setting>),
     /// The new state of a schedule's mailing.
-    Round(Arc<Round>),
+    Round(Arc<Mailing>),
     Removed {
-        sort: Sort,
+        sort: SettingKind,
         code: String,
     },
     BodyKept {
@@ -145,7 +145,7 @@ pub enum Event {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Setting(Arc<Setting>),
-    Round(Arc<Round>),
+    Round(Arc<Mailing>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -161,7 +161,7 @@ pub struct Reporting {
     parts: BTreeMap<PartName, Part>,
 }
 
-fn setting_part(sort: Sort, code: &str) -> PartName {
+fn setting_part(sort: SettingKind, code: &str) -> PartName {
     format!("{}:{code}", sort.name())
 }
 
@@ -175,38 +175,38 @@ impl Reporting {
     }
 
     /// Returns the configuration files of one kind, ordered by code.
-    pub fn settings(&self, sort: Sort) -> impl Iterator<Item = &Setting> {
+    pub fn settings(&self, sort: SettingKind) -> impl Iterator<Item = &Setting> {
         self.parts.values().filter_map(move |part| match part {
             Part::Setting(setting) if setting.sort == sort => Some(setting.as_ref()),
             _ => None,
         })
     }
 
-    pub fn setting(&self, sort: Sort, code: &str) -> Option<&Setting> {
+    pub fn setting(&self, sort: SettingKind, code: &str) -> Option<&Setting> {
         self.settings(sort).find(|setting| setting.code == code)
     }
 
-    fn rounds(&self) -> impl Iterator<Item = &Round> {
+    fn rounds(&self) -> impl Iterator<Item = &Mailing> {
         self.parts.values().filter_map(|part| match part {
             Part::Round(round) => Some(round.as_ref()),
             Part::Setting(_) => None,
         })
     }
 
-    pub fn round(&self, schedule: &str) -> Option<&Round> {
+    pub fn round(&self, schedule: &str) -> Option<&Mailing> {
         self.rounds().find(|round| round.schedule == schedule)
     }
 
     /// Returns true if this recipient still needs the report for the period ending on `until`.
     pub fn wants(&self, schedule: &str, until: Date, to: &str, now_ms: i64) -> bool {
         let Some(round) = self.round(schedule).filter(|round| round.until >= until) else { return true };
-        let again = |letter: &Letter| {
-            matches!(letter.outcome, Some(Outcome::Refused { .. })) && now_ms >= letter.at_ms + AGAIN_MS
+        let again = |email: &Email| {
+            matches!(email.outcome, Some(Outcome::Refused { .. })) && now_ms >= email.at_ms + RETRY_MS
         };
-        round.until == until && round.letters.iter().find(|letter| letter.to == to).is_none_or(again)
+        round.until == until && round.letters.iter().find(|email| email.to == to).is_none_or(again)
     }
 
-    fn put(&self, sort: Sort, code: &str, text: &str, now_ms: i64) -> Result<Option<Event>, Refusal> {
+    fn put(&self, sort: SettingKind, code: &str, text: &str, now_ms: i64) -> Result<Option<Event>, Refusal> {
         let (before, known) = (self.setting(sort, code), || self.settings(sort).map(|one| one.code.as_str()));
         if text.is_empty() {
             before.ok_or_else(|| with_known(refuse(REPORT_UNKNOWN), sort.name(), code, known()))?;
@@ -214,16 +214,20 @@ impl Reporting {
         }
         sort.expect_fits(text)?;
         if !is_code(code) {
-            return Err(wrong(
+            return Err(invalid_field(
                 "code",
                 "Код — латинские буквы, цифры, «-» и «_»",
                 "Latin letters, digits, - and _",
             ));
         }
-        let most = sort.bounds().0;
-        if before.is_none() && known().count() >= most {
-            let russian = format!("Таких файлов уже {most}: сначала уберите ненужный");
-            return Err(wrong("code", &russian, &format!("there are {most} already: remove one first")));
+        let max = sort.bounds().0;
+        if before.is_none() && known().count() >= max {
+            let russian = format!("Таких файлов уже {max}: сначала уберите ненужный");
+            return Err(invalid_field(
+                "code",
+                &russian,
+                &format!("there are {max} already: remove one first"),
+            ));
         }
         let setting = Setting { sort, code: code.to_owned(), text: text.to_owned(), changed_ms: now_ms };
         Ok(before.is_none_or(|before| before.text != text).then(|| Event::Put(Arc::new(setting))))
@@ -240,10 +244,10 @@ impl Reporting {
             Outcome::Discarded { reason } => Outcome::Discarded { reason: cut(reason) },
             other => other.clone(),
         };
-        let round = self.rounds().find(|round| round.letters.iter().any(|letter| letter.number == number));
+        let round = self.rounds().find(|round| round.letters.iter().any(|email| email.number == number));
         let round = round.cloned().map(|mut round| {
-            let own = round.letters.iter_mut().filter(|letter| letter.number == number);
-            own.for_each(|letter| letter.outcome = Some(outcome.clone()));
+            let own = round.letters.iter_mut().filter(|email| email.number == number);
+            own.for_each(|email| email.outcome = Some(outcome.clone()));
             Event::Round(Arc::new(round))
         });
         round.into_iter().chain([Event::BodyForgotten { number }]).collect()
@@ -270,23 +274,23 @@ impl Entity for Reporting {
         let now_ms = context.now_ms;
         match command {
             Command::Put { sort, code, text } => {
-                Ok(quietly(Vec::from_iter(self.put(*sort, code, text, now_ms)?), ()))
+                Ok(decision_of(Vec::from_iter(self.put(*sort, code, text, now_ms)?), ()))
             }
             Command::Offer { body, .. } if body.0.len() > BODY_BYTES_MAX => Err(refuse(BODY_TOO_LARGE)),
             Command::Offer { schedule, until, to, channel, body } => {
-                if self.setting(Sort::Schedule, schedule).is_none()
+                if self.setting(SettingKind::Schedule, schedule).is_none()
                     || !self.wants(schedule, *until, to, now_ms)
                 {
-                    return Ok(quietly(Vec::new(), ()));
+                    return Ok(decision_of(Vec::new(), ()));
                 }
                 let number = self.root.last_body + 1;
                 let before = self.round(schedule).filter(|round| round.until == *until);
                 let mut letters = before.map(|round| round.letters.clone()).unwrap_or_default();
-                letters.retain(|letter| letter.to != *to);
+                letters.retain(|email| email.to != *to);
                 // If the recipients keep changing, drop the oldest e-mails: their addressees are no longer
                 // recipients.
                 letters.drain(..letters.len().saturating_sub(4 * RECIPIENTS_MAX));
-                letters.push(Letter { to: to.clone(), number, at_ms: now_ms, outcome: None });
+                letters.push(Email { to: to.clone(), number, at_ms: now_ms, outcome: None });
                 let request = ChannelRequest {
                     id: format!("report-{}.{number}", until.strftime("%Y%m%d")),
                     case: String::new(),
@@ -294,14 +298,14 @@ impl Entity for Reporting {
                     key: format!("report-{number}"),
                     subject: format!("report {schedule}"),
                     body: BodyRef::of(context.this, number, body),
-                    expires_ms: Some(now_ms + LETTER_LIFE_MS),
+                    expires_ms: Some(now_ms + EMAIL_TTL_MS),
                     depth: 0,
                 };
                 let target = EntityRef { kind: Kind::Channel, id: channel.clone() };
-                let round = Arc::new(Round { schedule: schedule.clone(), until: *until, letters });
+                let round = Arc::new(Mailing { schedule: schedule.clone(), until: *until, letters });
                 Ok(Decision {
                     sends: vec![Send { target, message: Message::ChannelRequest(Box::new(request)) }],
-                    ..quietly(vec![Event::Round(round), Event::BodyKept { number }], ())
+                    ..decision_of(vec![Event::Round(round), Event::BodyKept { number }], ())
                 })
             }
         }
@@ -319,15 +323,17 @@ impl Entity for Reporting {
                 let forget = |(target, numbers)| Send { target, message: Message::ForgetBodies { numbers } };
                 let sends =
                     by_holder(answer.body.iter().chain(&answer.others)).into_iter().map(forget).collect();
-                Ok(Decision { sends, ..quietly(self.ended(&answer.id, &answer.outcome), ()) })
+                Ok(Decision { sends, ..decision_of(self.ended(&answer.id, &answer.outcome), ()) })
             }
             Message::Refused { reason, of } => Ok(match of.as_ref() {
                 Message::ChannelRequest(request) => {
-                    quietly(self.ended(&request.id, &Outcome::Refused { reason: reason.clone() }), ())
+                    decision_of(self.ended(&request.id, &Outcome::Refused { reason: reason.clone() }), ())
                 }
-                _ => quietly(Vec::new(), ()),
+                _ => decision_of(Vec::new(), ()),
             }),
-            Message::BodiesForgotten { .. } | Message::ChannelProgress { .. } => Ok(quietly(Vec::new(), ())),
+            Message::BodiesForgotten { .. } | Message::ChannelProgress { .. } => {
+                Ok(decision_of(Vec::new(), ()))
+            }
             _ => Err(unexpected(source, message)),
         }
     }
@@ -355,8 +361,8 @@ impl Entity for Reporting {
         match event {
             Event::Put(setting) => vec![setting_part(setting.sort, &setting.code)],
             Event::Round(round) => vec![round_part(&round.schedule)],
-            Event::Removed { sort: Sort::Schedule, code } => {
-                vec![setting_part(Sort::Schedule, code), round_part(code)]
+            Event::Removed { sort: SettingKind::Schedule, code } => {
+                vec![setting_part(SettingKind::Schedule, code), round_part(code)]
             }
             Event::Removed { sort, code } => vec![setting_part(*sort, code)],
             Event::BodyKept { .. } | Event::BodyForgotten { .. } => Vec::new(),
@@ -383,12 +389,12 @@ impl Entity for Reporting {
         Vec::new()
     }
 
-    fn kept<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<Kept<'a>> {
+    fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {
         let kept = |event: &Event| match (event, input) {
             (Event::BodyKept { number }, Input::Command(Command::Offer { body, .. })) => {
-                Some(Kept { number: *number, body: Some(body.0.as_slice()) })
+                Some(BodyWrite { number: *number, body: Some(body.0.as_slice()) })
             }
-            (Event::BodyForgotten { number }, _) => Some(Kept { number: *number, body: None }),
+            (Event::BodyForgotten { number }, _) => Some(BodyWrite { number: *number, body: None }),
             _ => None,
         };
         events.iter().filter_map(kept).collect()

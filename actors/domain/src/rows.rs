@@ -45,7 +45,8 @@ pub enum Table {
     FileKept = 40,
     /// Files by uploading office, for totalling a day's uploads. Key: the reader it was last uploaded for ‖
     /// upload time ‖ size.
-    FileBrought = 41,
+    #[serde(rename = "FileBrought")]
+    FileUploaded = 41,
     /// The files that the cluster stores, as backups iterate over them. The key is empty, so rows are ordered
     /// by file id.
     FileNamed = 44,
@@ -86,7 +87,7 @@ impl Table {
         Self::ChannelDead,
         Self::ChannelParked,
         Self::FileKept,
-        Self::FileBrought,
+        Self::FileUploaded,
         Self::FileNamed,
         Self::TransferByOffice,
         Self::TransferUnfinished,
@@ -195,7 +196,7 @@ pub fn case_by_name(office: &str, name: &NameKey, opened_ms: i64, applicant: u8)
     let len = office.len() + name.iter().map(String::len).sum::<usize>() + 13;
     row(Table::CaseByName, len, |key| {
         put_text(key, office);
-        put_text(key, &name.join(BETWEEN_NAMES));
+        put_text(key, &name.join(NAME_SEPARATOR));
         put_i64(key, !opened_ms);
         key.push(applicant);
     })
@@ -203,7 +204,7 @@ pub fn case_by_name(office: &str, name: &NameKey, opened_ms: i64, applicant: u8)
 
 /// The separator between the parts of a name in a key. It sorts below every letter, so a name comes before
 /// longer names that start with it.
-const BETWEEN_NAMES: &str = "\u{1}";
+const NAME_SEPARATOR: &str = "\u{1}";
 
 /// Returns the key prefix of an office's cases where the first part of the name starts with `beginning`.
 pub fn case_by_name_prefix(office: &str, beginning: &str) -> Vec<u8> {
@@ -216,7 +217,7 @@ pub fn case_by_name_prefix(office: &str, beginning: &str) -> Vec<u8> {
 /// if the key is malformed.
 pub fn case_by_name_parts(key: &[u8]) -> Option<[&str; 3]> {
     let name = key.splitn(3, |byte| *byte == 0).nth(1)?;
-    let parts: Vec<_> = std::str::from_utf8(name).ok()?.split(BETWEEN_NAMES).collect();
+    let parts: Vec<_> = std::str::from_utf8(name).ok()?.split(NAME_SEPARATOR).collect();
     parts.try_into().ok()
 }
 
@@ -319,23 +320,23 @@ pub fn channel_entry(key: &[u8]) -> Option<u64> {
     Some(u64::from_be_bytes(key.get(8..)?.try_into().ok()?))
 }
 
-pub fn file_brought(reader: &str, stored_ms: i64, size: u64) -> Row {
-    row(Table::FileBrought, reader.len() + 17, |key| {
+pub fn file_uploaded(reader: &str, stored_ms: i64, size: u64) -> Row {
+    row(Table::FileUploaded, reader.len() + 17, |key| {
         put_text(key, reader);
         put_i64(key, stored_ms);
         key.extend_from_slice(&size.to_be_bytes());
     })
 }
 
-pub fn file_brought_size(key: &[u8]) -> Option<u64> {
+pub fn file_uploaded_size(key: &[u8]) -> Option<u64> {
     key.last_chunk().copied().map(u64::from_be_bytes)
 }
 
-pub fn file_kept(stored_ms: i64) -> Row {
+pub fn file_stored(stored_ms: i64) -> Row {
     row(Table::FileKept, 8, |key| put_i64(key, stored_ms))
 }
 
-pub fn file_named() -> Row {
+pub fn file_by_id() -> Row {
     row(Table::FileNamed, 0, |_| {})
 }
 

@@ -6,12 +6,12 @@
 
 use crate::{
     access,
-    command::{KEEPERS, completes, rows},
+    command::{ADMINS, completes, rows},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     level,
     message::Message,
     refusal::{TIMER_UNKNOWN, refuse},
-    register::{quietly, unexpected, wrong},
+    register::{decision_of, invalid_field, unexpected},
     typed, validators,
 };
 use serde::{Deserialize, Serialize};
@@ -35,7 +35,7 @@ pub enum Command {
 }
 
 rows! { Command {
-    Self::Put { .. } => completes(&["/okno.v1.SignatureService/PutSignatory"], KEEPERS).since(level::STATE),
+    Self::Put { .. } => completes(&["/okno.v1.SignatureService/PutSignatory"], ADMINS).since(level::STATE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -78,17 +78,17 @@ impl Entity for Signatory {
         let snils = typed::digits(snils.trim());
         if !snils.is_empty() {
             if context.directory.person(&self.id).is_none() {
-                return Err(wrong(
+                return Err(invalid_field(
                     "person_id",
                     "Такого сотрудника нет в справочнике",
                     "a person of the directory",
                 ));
             }
             let russian = "В СНИЛС 11 цифр, и последние две должны сойтись с остальными: проверьте номер";
-            validators::snils(&snils).map_err(|expected| wrong("snils", russian, expected))?;
+            validators::snils(&snils).map_err(|expected| invalid_field("snils", russian, expected))?;
         }
         let snils: String = snils.chars().filter(char::is_ascii_digit).collect();
-        Ok(quietly((snils != self.snils()).then_some(Event::Put { snils }).into_iter().collect(), ()))
+        Ok(decision_of((snils != self.snils()).then_some(Event::Put { snils }).into_iter().collect(), ()))
     }
 
     fn receive(

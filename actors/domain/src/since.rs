@@ -30,14 +30,14 @@ use std::cell::Cell;
 
 /// The state of the encoding or decoding in progress on this thread.
 #[derive(Clone, Copy)]
-struct Now {
+struct CodecState {
     level: u32,
     /// The highest level required by a value that could not be written, or 0 if there was none.
     needed: u32,
 }
 
 thread_local! {
-    static NOW: Cell<Now> = const { Cell::new(Now { level: u32::MAX, needed: 0 }) };
+    static NOW: Cell<CodecState> = const { Cell::new(CodecState { level: u32::MAX, needed: 0 }) };
 }
 
 /// Marks a field that records contain from feature level `LEVEL` on. The default of the field's type must
@@ -51,12 +51,12 @@ impl<const LEVEL: u32> Since<LEVEL> {
         T: Serialize + Default + PartialEq,
         S: Serializer,
     {
-        let now = NOW.get();
-        if now.level >= LEVEL {
+        let state = NOW.get();
+        if state.level >= LEVEL {
             return value.serialize(serializer);
         }
         if *value != T::default() {
-            NOW.set(Now { needed: now.needed.max(LEVEL), ..now });
+            NOW.set(CodecState { needed: state.needed.max(LEVEL), ..state });
         }
         // A unit takes no bytes in bincode, the only encoding that is written at a specific level.
         serializer.serialize_unit()
@@ -95,11 +95,11 @@ pub fn read_at<T>(level: u32, decode: impl FnOnce() -> T) -> T {
 
 /// Restores the thread's previous level when dropped. This also covers a panic during encoding, after which
 /// the thread continues with other entities.
-struct Restore(Now);
+struct Restore(CodecState);
 
 impl Restore {
     fn enter(level: u32) -> Self {
-        Self(NOW.replace(Now { level, needed: 0 }))
+        Self(NOW.replace(CodecState { level, needed: 0 }))
     }
 }
 
@@ -135,7 +135,7 @@ mod tests {
         Outer { first: "first".into(), second: vec![inner], last: 9 }
     }
 
-    fn turn(level: u32, value: &Outer) -> (Option<u32>, Outer) {
+    fn round_trip(level: u32, value: &Outer) -> (Option<u32>, Outer) {
         let written = write_at(level, || bincode::serialize(value).expect("encodable"));
         (written.needed, read_at(level, || bincode::deserialize(&written.value).expect("decodable")))
     }
@@ -143,14 +143,14 @@ mod tests {
     #[test]
     fn a_value_that_a_level_lacks_is_told_and_never_lost_in_silence() {
         let whole = value();
-        assert_eq!(turn(5, &whole), (None, whole.clone()));
+        assert_eq!(round_trip(5, &whole), (None, whole.clone()));
         let mut four = whole.clone();
         four.second[0].two = None;
-        assert_eq!(turn(4, &whole), (Some(5), four.clone()));
-        assert_eq!(turn(4, &four), (None, four.clone()));
+        assert_eq!(round_trip(4, &whole), (Some(5), four.clone()));
+        assert_eq!(round_trip(4, &four), (None, four.clone()));
         let three = Outer { second: Vec::new(), ..whole.clone() };
-        assert_eq!(turn(3, &whole), (Some(4), three.clone()));
-        assert_eq!(turn(3, &three), (None, three.clone()));
+        assert_eq!(round_trip(3, &whole), (Some(4), three.clone()));
+        assert_eq!(round_trip(3, &three), (None, three.clone()));
 
         #[derive(Serialize)]
         struct Older<'a>(&'a str, u8);

@@ -11,7 +11,7 @@ mod contact;
 mod date;
 mod identity;
 
-pub use code::{code, meant, nearest, with_known};
+pub use code::{code, nearest, resolve, with_known};
 pub use contact::{EXTENSION, email, phone};
 pub use date::date;
 pub use identity::{applicant_number, applicant_numbers, series};
@@ -51,7 +51,7 @@ fn plain(letter: char) -> Option<char> {
 }
 
 /// Maps every character to its keyboard form and trims the text.
-fn plainly(text: &str) -> String {
+fn normalise(text: &str) -> String {
     text.chars().filter_map(plain).collect::<String>().trim().to_owned()
 }
 
@@ -74,17 +74,17 @@ const LABELS: [&str; 14] = [
 ];
 
 /// Strips leading labels such as «ИНН» from a number.
-fn unlabelled(text: &str) -> &str {
+fn strip_labels(text: &str) -> &str {
     let text = text.trim_start_matches(['№', '#', ':', '.', ' ']);
     let word = text.find(|letter: char| !letter.is_alphabetic()).unwrap_or(text.len());
-    if LABELS.contains(&text[..word].to_lowercase().as_str()) { unlabelled(&text[word..]) } else { text }
+    if LABELS.contains(&text[..word].to_lowercase().as_str()) { strip_labels(&text[word..]) } else { text }
 }
 
 /// Normalises a number that is written with separators, such as a СНИЛС or a telephone number, to plain
 /// spaces and hyphens, and trims it. If it has only digits and separators, dots and slashes become hyphens.
 pub fn separated(text: &str) -> String {
-    let text = plainly(text);
-    let text = unlabelled(&text);
+    let text = normalise(text);
+    let text = strip_labels(&text);
     let parts = |letter: char| letter.is_ascii_digit() || matches!(letter, ' ' | '-' | '.' | '/' | '_');
     if text.chars().all(parts) { text.replace(['.', '/', '_'], "-") } else { text.to_owned() }
 }
@@ -111,7 +111,7 @@ pub fn line(text: &str) -> String {
 }
 
 /// Name particles that are written in lower case.
-const SMALL: [&str; 8] = ["оглы", "кызы", "заде", "фон", "де", "ван", "дер", "эль"];
+const PARTICLES: [&str; 8] = ["оглы", "кызы", "заде", "фон", "де", "ван", "дер", "эль"];
 
 /// Normalises a part of a person's name like [`line`](fn@line), and fixes the capitals if it was typed in
 /// lower case or with caps lock on. A lone dash means that the part is absent, and gives an empty string.
@@ -129,7 +129,7 @@ pub fn name(text: &str) -> String {
     }
     let capital = |word: &str| {
         let mut letters = word.chars();
-        let first = letters.next().filter(|_| !SMALL.contains(&word.trim_end_matches([' ', '-'])));
+        let first = letters.next().filter(|_| !PARTICLES.contains(&word.trim_end_matches([' ', '-'])));
         first.map_or_else(|| word.to_owned(), |first| first.to_uppercase().chain(letters).collect())
     };
     text.to_lowercase().split_inclusive([' ', '-']).map(capital).collect()
@@ -168,7 +168,7 @@ fn latin(word: &str) -> String {
 /// case and alphabet. A prefix alone is also accepted. Any other text, such as another system's number, is
 /// only trimmed.
 pub fn ticket(text: &str) -> String {
-    let plain = plainly(text);
+    let plain = normalise(text);
     let typed = plain.chars().filter(|letter| letter.is_alphanumeric()).flat_map(char::to_uppercase);
     let typed = folded(&typed.collect::<String>());
     let (letter, digits) = typed.split_at(typed.chars().next().map_or(0, char::len_utf8));

@@ -66,12 +66,12 @@ pub fn ogrnip(text: &str) -> Check {
 
 /// Validates a КПП: four digits, two digits or Latin capitals, and three digits.
 pub fn kpp(text: &str) -> Check {
-    let good = text.len() == 9
+    let valid = text.len() == 9
         && text
             .bytes()
             .enumerate()
             .all(|(i, byte)| byte.is_ascii_digit() || ((4..6).contains(&i) && byte.is_ascii_uppercase()));
-    if good { Ok(()) } else { Err("КПП: 4 digits, 2 digits or Latin capitals, 3 digits") }
+    if valid { Ok(()) } else { Err("КПП: 4 digits, 2 digits or Latin capitals, 3 digits") }
 }
 
 /// Validates an ОКТМО: eight or eleven digits.
@@ -119,8 +119,8 @@ pub fn uin(text: &str) -> Check {
 
 /// Validates the series of a Russian passport: four digits, with optional spaces or hyphens.
 pub fn passport_series(text: &str) -> Check {
-    let good = digits_of(text, &[' ', '-']).is_some_and(|digits| digits.len() == 4);
-    if good { Ok(()) } else { Err("passport series of 4 digits") }
+    let valid = digits_of(text, &[' ', '-']).is_some_and(|digits| digits.len() == 4);
+    if valid { Ok(()) } else { Err("passport series of 4 digits") }
 }
 
 /// Validates the number of a Russian passport: six digits.
@@ -131,22 +131,22 @@ pub fn passport_number(text: &str) -> Check {
 /// Validates a GUID of the state address register (ФИАС).
 pub fn fias(text: &str) -> Check {
     let hyphens = [8, 13, 18, 23];
-    let good = text.len() == 36
+    let valid = text.len() == 36
         && text
             .bytes()
             .enumerate()
             .all(|(i, byte)| if hyphens.contains(&i) { byte == b'-' } else { byte.is_ascii_hexdigit() });
-    if good { Ok(()) } else { Err("a ФИАС GUID, e.g. 0c5b2444-70a0-4932-980c-b4dc0d3f02b5") }
+    if valid { Ok(()) } else { Err("a ФИАС GUID, e.g. 0c5b2444-70a0-4932-980c-b4dc0d3f02b5") }
 }
 
 /// Validates a telephone number: ten to fifteen digits, with optional separators and leading plus. It may be
 /// followed by an extension in the format of [`crate::typed::phone`].
 pub fn phone(text: &str) -> Check {
     const EXPECTED: &str = "one telephone number of 10 to 15 digits, e.g. +7 900 000-00-00";
-    let (number, behind) = text.split_once(EXTENSION).unwrap_or((text, "0"));
+    let (number, extension) = text.split_once(EXTENSION).unwrap_or((text, "0"));
     let rest = number.strip_prefix('+').unwrap_or(number);
     let digits = digits_of(rest, &[' ', '-', '(', ')']).ok_or(EXPECTED)?;
-    if (10..=15).contains(&digits.len()) && only_digits(behind, &[1, 2, 3, 4, 5, 6]) {
+    if (10..=15).contains(&digits.len()) && only_digits(extension, &[1, 2, 3, 4, 5, 6]) {
         Ok(())
     } else {
         Err(EXPECTED)
@@ -155,7 +155,7 @@ pub fn phone(text: &str) -> Check {
 
 /// Validates the syntax of an e-mail address.
 pub fn email(text: &str) -> Check {
-    let good = text.len() <= 254
+    let valid = text.len() <= 254
         && text.split_once('@').is_some_and(|(name, host)| {
             !name.is_empty()
                 && host.contains('.')
@@ -165,7 +165,7 @@ pub fn email(text: &str) -> Check {
                     letter.is_whitespace() || letter.is_control() || "<>()[]\\,;:\"".contains(letter)
                 })
         });
-    if good { Ok(()) } else { Err("an e-mail address, e.g. anna@example.ru") }
+    if valid { Ok(()) } else { Err("an e-mail address, e.g. anna@example.ru") }
 }
 
 /// The ISO 3166-1 codes, plus others found in passports: Russia's codes for Abkhazia and South Ossetia,

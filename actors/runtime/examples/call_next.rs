@@ -110,12 +110,12 @@ impl Costs {
 }
 
 /// A harness that runs the queue's cell on its own store, without shards.
-struct Alone {
+struct CellHarness {
     bench: bench::Bench<Queue>,
     requests: u64,
 }
 
-impl Alone {
+impl CellHarness {
     fn run(&mut self, cell: &mut Cell<Queue>, command: Command, costs: &mut Costs) -> bytes::Bytes {
         self.requests += 1;
         self.bench.now_ms += 1_000;
@@ -139,34 +139,38 @@ impl Alone {
 
 /// Measures the cell without shards. Every `TakeTicket` commit is applied first, so the cell that calls
 /// visitors is loaded from storage, as it is after a leader change.
-fn cell_alone() -> [Costs; 5] {
+fn cell_only() -> [Costs; 5] {
     let mut bench = bench::Bench::<Queue>::new(OFFICE);
-    bench.env.worlds = furnished(&bench.env);
-    let mut alone = Alone { bench, requests: 0 };
+    bench.env.worlds = seeded_worlds(&bench.env);
+    let mut harness = CellHarness { bench, requests: 0 };
     let [mut takes, mut loads, mut calls, mut begins, mut ends]: [Costs; 5] = Default::default();
-    let mut cell = alone.load();
+    let mut cell = harness.load();
     for n in 0..TAKEN {
-        let data = alone.run(&mut cell, take(n), &mut takes);
-        alone.bench.apply(&data);
+        let data = harness.run(&mut cell, take(n), &mut takes);
+        harness.bench.apply(&data);
     }
     let begun = Instant::now();
-    let mut cell = alone.load();
+    let mut cell = harness.load();
     loads.times.push(begun.elapsed());
     let mut turn = 0;
     while cell.state().waiting_count() > WAITING {
         let window = window(turn);
-        alone.run(&mut cell, Command::CallNext { window: window.clone() }, &mut calls);
+        harness.run(&mut cell, Command::CallNext { window: window.clone() }, &mut calls);
         let ticket = cell.state().at_window(&window).expect("just called").ticket.clone();
-        alone.run(&mut cell, Command::Begin { ticket: ticket.clone(), window: window.clone() }, &mut begins);
+        harness.run(
+            &mut cell,
+            Command::Begin { ticket: ticket.clone(), window: window.clone() },
+            &mut begins,
+        );
         let outcome = VisitOutcome::Served;
-        alone.run(&mut cell, Command::Finish { ticket, window, outcome }, &mut ends);
+        harness.run(&mut cell, Command::Finish { ticket, window, outcome }, &mut ends);
         turn += 1;
     }
     [takes, loads, calls, begins, ends]
 }
 
 /// Returns the fixture's catalogue and directory, extended by an office with thirty windows.
-fn furnished(env: &okno_runtime::cell::CellEnv) -> Arc<okno_runtime::world::Worlds> {
+fn seeded_worlds(env: &okno_runtime::cell::CellEnv) -> Arc<okno_runtime::world::Worlds> {
     use okno_domain::entity::{Entity, EventMeta};
     let world = env.worlds.current().expect("the fixture is right");
     let mut directory = directory::Directory::clone(&world.directory);
@@ -182,7 +186,7 @@ fn furnished(env: &okno_runtime::cell::CellEnv) -> Arc<okno_runtime::world::Worl
 /// Measures calls, one at a time, through the gateway, the shard's mailbox, the cell and apply.
 async fn through_the_runtime() -> Costs {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     let raised = world.system(&admin(), SystemOp::Level { level: FEATURE_LEVEL }).await;
     assert!(matches!(raised, SystemResult::Done { .. }), "{raised:?}");
     let target = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.into() };
@@ -222,7 +226,7 @@ async fn main() {
         "{:<34} {:>6} {:>9} {:>9} {:>9} {:>12}",
         "", "times", "p50 µs", "p99 µs", "worst µs", "bytes, most"
     );
-    let [mut takes, mut loads, mut calls, mut begins, mut ends] = cell_alone();
+    let [mut takes, mut loads, mut calls, mut begins, mut ends] = cell_only();
     takes.show("cell: take a ticket");
     loads.show("cell: load the queue from rows");
     calls.show("cell: call the next");

@@ -72,7 +72,7 @@ fn store_of(cases: usize) -> (StateStore, Vec<EntityRef>) {
         let work = bench::call(&this, anna.clone(), request, AnyCommand::Case(world::open_command(None)));
         let input = CellInput { work, stamp_ms: START_MS, commit_refusal: false };
         let CellOutput::Proposed { data, .. } = cell.handle(&input, &env) else { panic!("opens") };
-        let index = store.mark().index + 1;
+        let index = store.position().index + 1;
         store.apply(&[node::entry(index, 1, data)], index).expect("applies");
         opened.push(this);
     }
@@ -88,7 +88,7 @@ async fn main() {
     let mut settings = settings(1);
     settings.actors.resident_max = cases + 1_000;
     let world = World::on(Node::start_on(store), settings);
-    world.furnish().await;
+    world.seed().await;
 
     // A refused command makes each case resident without storing anything.
     let before = resident();
@@ -102,7 +102,7 @@ async fn main() {
     }
     // Idle actors release their leftover allocations within half a minute.
     tokio::time::sleep(std::time::Duration::from_secs(45)).await;
-    let residents = world.runtime.figures().shards[0].residents;
+    let residents = world.runtime.metrics().shards[0].residents;
     let grown = resident().saturating_sub(before);
     println!(
         "{residents} residents: {:.0} MB, {:.0} bytes each (store of {:.0} MB apart)",

@@ -36,8 +36,8 @@ impl Query {
     ) -> Result<AccountPage, StorageError> {
         let snapshot = self.snapshot()?;
         let key = |id: &str| EntityKey::parse(&format!("{}/{id}", Kind::Account.name())).ok();
-        let behind = after.or(prefix).and_then(key);
-        let found = snapshot.view.entities(Kind::Account.name(), behind.as_ref(), limit)?;
+        let start_after = after.or(prefix).and_then(key);
+        let found = snapshot.view.entities(Kind::Account.name(), start_after.as_ref(), limit)?;
         let more = found.len() == limit;
         let of_prefix = |entity: &&EntityKey| prefix.is_none_or(|prefix| entity.id().starts_with(prefix));
         let mut page = AccountPage { accounts: Vec::new(), next: None };

@@ -3,7 +3,7 @@
 
 use crate::{
     call::{self, Answer, CallResult, Cause},
-    codec::{self, CodecError, What},
+    codec::{self, CodecError, RecordKind},
     shard::{REQUEST_ID_EXPIRED, check_request_id},
     sys,
     work::{CallWork, SystemWork, Work, entity_key},
@@ -30,19 +30,19 @@ const PAUSE_MAX_MS: u64 = 200;
 const LEFT_MAX_MS: u64 = 600_000;
 /// The upper limit on the time reserved for the leader's response to travel back. The reserve is otherwise a
 /// twentieth of the remaining time.
-const WAY_BACK_MAX_MS: u64 = 50;
+const RESPONSE_RESERVE_MAX_MS: u64 = 50;
 
 /// The retry state of one call. An attempt that is known not to have been applied is repeated with the same
 /// attempt number. After an unknown outcome the number increases, and any later "not applied" is reported as
 /// unknown.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Course {
+pub struct RetryState {
     /// The number of the next attempt.
     pub attempt: u32,
     unknown: Option<String>,
     leaderless_since: Option<u64>,
     /// The reason why the last attempt was not applied.
-    hindrance: Option<Cause>,
+    last_cause: Option<Cause>,
     /// The number of pauses so far. Each is twice as long as the one before.
     pauses: u32,
 }
@@ -56,22 +56,22 @@ pub enum Step {
     Again { pause_ms: u64 },
 }
 
-impl Course {
+impl RetryState {
     pub fn new(first_attempt: u32) -> Self {
         Self {
             attempt: first_attempt.max(1),
             unknown: None,
             leaderless_since: None,
-            hindrance: None,
+            last_cause: None,
             pauses: 0,
         }
     }
 
     /// Records the result of an attempt and decides whether to retry. `now` is monotonic time in
     /// milliseconds.
-    pub fn took(&mut self, answer: Answer, now: u64) -> Step {
+    pub fn on_attempt(&mut self, answer: Answer, now: u64) -> Step {
         if let Answer::NotApplied(cause) = &answer {
-            self.hindrance = Some(*cause);
+            self.last_cause = Some(*cause);
         }
         match answer {
             Answer::NotApplied(Cause::NoLeader) => {
@@ -106,7 +106,7 @@ impl Course {
     /// Returns the result of a call whose deadline passed between attempts. It reports the cause that delayed
     /// the call.
     pub fn expired(&self) -> Answer {
-        self.end(Answer::NotApplied(self.hindrance.unwrap_or(Cause::DeadlinePassed)))
+        self.end(Answer::NotApplied(self.last_cause.unwrap_or(Cause::DeadlinePassed)))
     }
 
     fn end(&self, answer: Answer) -> Answer {
@@ -119,7 +119,7 @@ impl Course {
 
 /// The destination of an attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Way {
+pub enum Destination {
     /// A shard on this node.
     Here,
     /// The leader's gateway.
@@ -128,10 +128,10 @@ pub enum Way {
 
 /// Chooses the destination of an attempt from this node's role. `Err` holds the result of an attempt that
 /// fails immediately.
-pub fn way(role: Role, is_open: impl FnOnce() -> bool) -> Result<Way, Answer> {
+pub fn destination(role: Role, is_open: impl FnOnce() -> bool) -> Result<Destination, Answer> {
     match role {
-        Role::Leader { ready: true } => Ok(Way::Here),
-        Role::Follower { leader: Some(leader) } => Ok(Way::Leader(leader)),
+        Role::Leader { ready: true } => Ok(Destination::Here),
+        Role::Follower { leader: Some(leader) } => Ok(Destination::Leader(leader)),
         // A closed node never learns of a leader, so the caller should try another node at once.
         _ if !is_open() => Err(Answer::NotApplied(Cause::Closed)),
         Role::Follower { leader: None } | Role::Candidate | Role::Leader { ready: false } => {
@@ -213,7 +213,7 @@ pub fn encode(work: &Work, level: u32, attempt: u32, left_ms: u64) -> Result<Byt
         request_id: request.key.id,
         hash: &request.hash,
         attempt,
-        left_ms: left_ms - (left_ms / 20).min(WAY_BACK_MAX_MS),
+        left_ms: left_ms - (left_ms / 20).min(RESPONSE_RESERVE_MAX_MS),
         target,
     };
     codec::encode_wire_at(level, &call).map_err(|why| Answer::Refused(call::unwritable(why, level)))
@@ -286,8 +286,9 @@ pub fn request(origin: &Origin, id: Uuid, hash: [u8; 32]) -> Result<RequestRef, 
 
 /// Decodes a stored reply that is a refusal. Returns `None` for any other reply.
 pub fn refusal_in(record: &Record) -> Option<Result<Refusal, String>> {
-    (record.tag.kind == What::Refusal.number())
-        .then(|| codec::decode(What::Refusal, record).map_err(|error| format!("REPLY_UNREADABLE: {error}")))
+    (record.tag.kind == RecordKind::Refusal.number()).then(|| {
+        codec::decode(RecordKind::Refusal, record).map_err(|error| format!("REPLY_UNREADABLE: {error}"))
+    })
 }
 
 /// Converts an internal [`Answer`] into the caller's result.
@@ -316,7 +317,7 @@ pub fn result(kind: Kind, answer: Answer) -> CallResult {
 
 fn reply(kind: Kind, record: &Record) -> Result<AnyReply, CodecError> {
     with_kind!(kind, E => {
-        codec::decode::<<E as Entity>::Reply>(What::Reply(kind), record).map(<E as Registered>::reply_into)
+        codec::decode::<<E as Entity>::Reply>(RecordKind::Reply(kind), record).map(<E as Registered>::reply_into)
     })
 }
 
@@ -326,22 +327,25 @@ mod tests {
 
     #[test]
     fn an_unknown_attempt_raises_the_number_and_colours_what_follows() {
-        let mut course = Course::new(1);
-        assert_eq!(course.took(Answer::NotApplied(Cause::NoLeader), 10), Step::Again { pause_ms: 20 });
-        assert_eq!(course.attempt, 1, "what did not happen is asked again under the same number");
-        assert_eq!(course.took(Answer::Unknown("LEADERSHIP_LOST".into()), 20), Step::Again { pause_ms: 40 });
-        assert_eq!(course.attempt, 2);
-        let end = course.took(Answer::NotApplied(Cause::Overloaded), 30);
+        let mut retry = RetryState::new(1);
+        assert_eq!(retry.on_attempt(Answer::NotApplied(Cause::NoLeader), 10), Step::Again { pause_ms: 20 });
+        assert_eq!(retry.attempt, 1, "what did not happen is asked again under the same number");
+        assert_eq!(
+            retry.on_attempt(Answer::Unknown("LEADERSHIP_LOST".into()), 20),
+            Step::Again { pause_ms: 40 }
+        );
+        assert_eq!(retry.attempt, 2);
+        let end = retry.on_attempt(Answer::NotApplied(Cause::Overloaded), 30);
         assert_eq!(end, Step::End(Answer::Unknown("LEADERSHIP_LOST".into())));
-        assert_eq!(course.expired(), Answer::Unknown("LEADERSHIP_LOST".into()));
+        assert_eq!(retry.expired(), Answer::Unknown("LEADERSHIP_LOST".into()));
     }
 
     #[test]
     fn who_runs_out_of_time_hears_what_it_waited_for() {
-        let mut course = Course::new(1);
-        assert_eq!(course.expired(), Answer::NotApplied(Cause::DeadlinePassed));
-        assert!(matches!(course.took(Answer::NotApplied(Cause::NoLeader), 10), Step::Again { .. }));
-        assert_eq!(course.expired(), Answer::NotApplied(Cause::NoLeader));
+        let mut retry = RetryState::new(1);
+        assert_eq!(retry.expired(), Answer::NotApplied(Cause::DeadlinePassed));
+        assert!(matches!(retry.on_attempt(Answer::NotApplied(Cause::NoLeader), 10), Step::Again { .. }));
+        assert_eq!(retry.expired(), Answer::NotApplied(Cause::NoLeader));
     }
 
     /// Between two attempts of one call, the clocks advance by more than the request retention period.
@@ -354,20 +358,23 @@ mod tests {
             "",
         );
         let too_old = || Answer::Refused(refusal.clone());
-        assert_eq!(Course::new(1).took(too_old(), 10), Step::End(too_old()));
-        let mut course = Course::new(1);
-        assert!(matches!(course.took(Answer::Unknown("LEADERSHIP_LOST".into()), 10), Step::Again { .. }));
-        assert_eq!(course.took(too_old(), 20), Step::End(Answer::Unknown(REQUEST_ID_EXPIRED.into())));
+        assert_eq!(RetryState::new(1).on_attempt(too_old(), 10), Step::End(too_old()));
+        let mut retry = RetryState::new(1);
+        assert!(matches!(
+            retry.on_attempt(Answer::Unknown("LEADERSHIP_LOST".into()), 10),
+            Step::Again { .. }
+        ));
+        assert_eq!(retry.on_attempt(too_old(), 20), Step::End(Answer::Unknown(REQUEST_ID_EXPIRED.into())));
     }
 
     #[test]
     fn nobody_waits_for_a_leader_for_ever() {
-        let mut course = Course::new(0);
+        let mut retry = RetryState::new(0);
         let no_leader = || Answer::NotApplied(Cause::NoLeader);
-        assert!(matches!(course.took(no_leader(), 1_000), Step::Again { .. }));
-        assert!(matches!(course.took(no_leader(), 4_999), Step::Again { .. }));
-        assert_eq!(course.took(no_leader(), 5_000), Step::End(no_leader()));
-        assert_eq!(course.took(Answer::Unknown(REQUEST_ID_EXPIRED.into()), 5_001), {
+        assert!(matches!(retry.on_attempt(no_leader(), 1_000), Step::Again { .. }));
+        assert!(matches!(retry.on_attempt(no_leader(), 4_999), Step::Again { .. }));
+        assert_eq!(retry.on_attempt(no_leader(), 5_000), Step::End(no_leader()));
+        assert_eq!(retry.on_attempt(Answer::Unknown(REQUEST_ID_EXPIRED.into()), 5_001), {
             Step::End(Answer::Unknown(REQUEST_ID_EXPIRED.into()))
         });
     }

@@ -187,7 +187,7 @@ pub(crate) fn too_large() -> Refusal {
 pub(crate) fn unwritable(why: Unwritable, level: u32) -> Refusal {
     match why {
         Unwritable::TooLarge => too_large(),
-        Unwritable::Level { needed } => okno_domain::level::low(level, needed),
+        Unwritable::Level { needed } => okno_domain::level::too_low(level, needed),
     }
 }
 

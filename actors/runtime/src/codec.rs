@@ -1,7 +1,7 @@
 //! Converts between domain types and durable records. No other module of this crate depends on the encoding.
 //!
 //! A record is a tag (record type and schema version) and a body; storage adds a length and a checksum.
-//! [`What::number`] is the only place that assigns record type numbers. The body is the domain value in
+//! [`RecordKind::number`] is the only place that assigns record type numbers. The body is the domain value in
 //! bincode with variable-length integers.
 //!
 //! The version is the feature level at which the record was written, except that 1 stands for all levels up
@@ -40,7 +40,7 @@ fn level_of(version: u16) -> Option<u32> {
 /// The type of a record. Each entity kind has its own root, part, event and reply types; the others are
 /// shared by all kinds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum What {
+pub enum RecordKind {
     Root(Kind),
     Part(Kind),
     Event(Kind),
@@ -62,7 +62,7 @@ pub enum What {
     Body,
 }
 
-impl What {
+impl RecordKind {
     /// Returns the stable record type number: `0x100 + 16 × kind number + place`, where kind 0 holds the
     /// shared types. Numbers below `0x100` belong to storage. Never reuse a number.
     pub const fn number(self) -> u16 {
@@ -117,15 +117,19 @@ fn options() -> impl Options {
 }
 
 /// Encodes a value in the format of the given feature level.
-pub fn encode_at<T: Serialize + ?Sized>(what: What, level: u32, value: &T) -> Result<Record, Unwritable> {
+pub fn encode_at<T: Serialize + ?Sized>(
+    record_kind: RecordKind,
+    level: u32,
+    value: &T,
+) -> Result<Record, Unwritable> {
     let body = write(options(), level, Vec::with_capacity(256), value)?;
-    Ok(Record { tag: RecordTag { kind: what.number(), version: version_at(level) }, body })
+    Ok(Record { tag: RecordTag { kind: record_kind.number(), version: version_at(level) }, body })
 }
 
 /// Encodes a type that is unchanged since the first release. Returns `None` if it exceeds the maximum commit
 /// size.
-pub fn encode<T: Serialize + ?Sized>(what: What, value: &T) -> Option<Record> {
-    encode_at(what, BASE, value).ok()
+pub fn encode<T: Serialize + ?Sized>(record_kind: RecordKind, value: &T) -> Option<Record> {
+    encode_at(record_kind, BASE, value).ok()
 }
 
 fn write<T: Serialize + ?Sized>(
@@ -143,13 +147,13 @@ fn write<T: Serialize + ?Sized>(
 }
 
 /// Decodes any version ever written into the current type.
-pub fn decode<T: DeserializeOwned>(what: What, record: &Record) -> Result<T, CodecError> {
-    if record.tag.kind != what.number() {
-        return Err(CodecError::WrongType { expected: what.number(), found: record.tag.kind });
+pub fn decode<T: DeserializeOwned>(record_kind: RecordKind, record: &Record) -> Result<T, CodecError> {
+    if record.tag.kind != record_kind.number() {
+        return Err(CodecError::WrongType { expected: record_kind.number(), found: record.tag.kind });
     }
     let level = level_of(record.tag.version)
         .ok_or(CodecError::Newer { kind: record.tag.kind, version: record.tag.version })?;
-    since::read_at(level, || decode_body(what.number(), &record.body))
+    since::read_at(level, || decode_body(record_kind.number(), &record.body))
 }
 
 fn decode_body<T: DeserializeOwned>(kind: u16, body: &[u8]) -> Result<T, CodecError> {
@@ -157,16 +161,16 @@ fn decode_body<T: DeserializeOwned>(kind: u16, body: &[u8]) -> Result<T, CodecEr
 }
 
 /// Encodes a payload for storage: its SHA-256, then the unmodified bytes.
-pub fn keep(body: &[u8]) -> Bytes {
-    let mut kept = Vec::with_capacity(32 + body.len());
-    kept.extend_from_slice(&okno_domain::exchange::sha256(body));
-    kept.extend_from_slice(body);
-    Bytes::from(kept)
+pub fn encode_payload(body: &[u8]) -> Bytes {
+    let mut decode_payload = Vec::with_capacity(32 + body.len());
+    decode_payload.extend_from_slice(&okno_domain::exchange::sha256(body));
+    decode_payload.extend_from_slice(body);
+    Bytes::from(decode_payload)
 }
 
 /// Returns the bytes of a stored payload after verifying their SHA-256.
-pub fn kept(record: &Record) -> Result<Bytes, CodecError> {
-    let kind = What::Body.number();
+pub fn decode_payload(record: &Record) -> Result<Bytes, CodecError> {
+    let kind = RecordKind::Body.number();
     let malformed = |detail: &str| CodecError::Malformed { kind, detail: detail.into() };
     if record.tag.kind != kind {
         return Err(CodecError::WrongType { expected: kind, found: record.tag.kind });
@@ -202,11 +206,11 @@ pub fn encode_timers(timers: &[TimerKey]) -> Option<Record> {
         .iter()
         .map(|t| TimerV1 { name: t.name.clone(), due_ms: t.due_ms, generation: t.generation })
         .collect();
-    encode(What::Timers, &rows)
+    encode(RecordKind::Timers, &rows)
 }
 
 pub fn decode_timers(entity: &EntityKey, record: &Record) -> Result<Vec<TimerKey>, CodecError> {
-    let rows: Vec<TimerV1> = decode(What::Timers, record)?;
+    let rows: Vec<TimerV1> = decode(RecordKind::Timers, record)?;
     Ok(rows
         .into_iter()
         .map(|t| TimerKey {

@@ -66,9 +66,9 @@ pub enum Event {
     /// The result of a delivery.
     Delivered(MessageKey, Answer),
     /// The result of moving a message to the dead letters.
-    Buried(MessageKey, Answer),
+    DeadLettered(MessageKey, Answer),
     /// Some entity entered or left quarantine.
-    QuarantineMoved,
+    QuarantineChanged,
     /// Notifications of sent messages may have been missed, so the outbox must be scanned again.
     Missed,
     Tick,
@@ -77,7 +77,7 @@ pub enum Event {
 #[derive(Debug, PartialEq)]
 pub enum Effect {
     Deliver(Message),
-    Bury { key: MessageKey, reason: String },
+    DeadLetter { key: MessageKey, reason: String },
 }
 
 type PairKey = (EntityKey, EntityKey);
@@ -89,7 +89,7 @@ enum Head {
         at: u64,
     },
     InFlight,
-    Burying,
+    DeadLettering,
     /// The target is quarantined.
     Parked,
 }
@@ -102,7 +102,7 @@ struct Pair {
     head: Head,
     /// A quarantine began or ended after the message in flight was sent, so a "quarantined" response may be
     /// stale.
-    moved: bool,
+    quarantine_changed: bool,
     failures: u32,
     /// The largest key seen so far. A message can arrive both from an outbox read and from the stream of
     /// applied commits. A pair's keys increase in apply order, so this watermark detects duplicates.
@@ -111,13 +111,13 @@ struct Pair {
 
 /// Counters for metrics.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct CourierFigures {
+pub struct CourierMetrics {
     pub pairs: usize,
     pub in_flight: usize,
     pub parked: usize,
     pub delivered: u64,
     pub failed: u64,
-    pub buried: u64,
+    pub dead_lettered: u64,
 }
 
 /// The state machine that delivers outbox messages to their target entities, in order per (source, target)
@@ -126,7 +126,7 @@ pub struct Courier {
     depths: Arc<Depths>,
     leading: bool,
     /// The position of the running outbox scan, or `None` if the scan has finished.
-    walk: Option<Option<MessageKey>>,
+    scan: Option<Option<MessageKey>>,
     pairs: BTreeMap<PairKey, Pair>,
     /// The messages in flight, across all scans of this term.
     in_flight: BTreeSet<MessageKey>,
@@ -135,8 +135,8 @@ pub struct Courier {
     /// The messages applied during the scan. They are inserted when it ends.
     stash: Vec<Message>,
     /// The stash overflowed, so the outbox must be scanned again.
-    again: bool,
-    figures: CourierFigures,
+    rescan: bool,
+    metrics: CourierMetrics,
 }
 
 impl Courier {
@@ -144,22 +144,22 @@ impl Courier {
         Self {
             depths,
             leading: false,
-            walk: None,
+            scan: None,
             pairs: BTreeMap::new(),
             in_flight: BTreeSet::new(),
             left: BTreeSet::new(),
             stash: Vec::new(),
-            again: false,
-            figures: CourierFigures::default(),
+            rescan: false,
+            metrics: CourierMetrics::default(),
         }
     }
 
-    pub fn figures(&self) -> CourierFigures {
-        CourierFigures {
+    pub fn metrics(&self) -> CourierMetrics {
+        CourierMetrics {
             pairs: self.pairs.len(),
             in_flight: self.in_flight.len(),
             parked: self.pairs.values().filter(|pair| pair.head == Head::Parked).count(),
-            ..self.figures
+            ..self.metrics
         }
     }
 
@@ -174,18 +174,18 @@ impl Courier {
             Event::Role(term) => {
                 self.leading = term.is_some();
                 self.in_flight.clear();
-                self.begin_walk();
+                self.begin_scan();
                 if !self.leading {
-                    self.walk = None;
+                    self.scan = None;
                 }
             }
-            Event::Missed => self.begin_walk(),
+            Event::Missed => self.begin_scan(),
             Event::Sent(messages) => {
-                if self.leading && self.walk.is_some() {
+                if self.leading && self.scan.is_some() {
                     self.stash.extend(messages);
                     if self.stash.len() > STASH_MAX {
                         self.stash.clear();
-                        self.again = true;
+                        self.rescan = true;
                     }
                 } else if self.leading {
                     for message in messages {
@@ -194,13 +194,13 @@ impl Courier {
                 }
             }
             Event::Delivered(key, answer) => self.on_delivered(&key, answer, now, fx),
-            Event::Buried(key, answer) => self.on_buried(&key, &answer, now),
-            Event::QuarantineMoved => {
+            Event::DeadLettered(key, answer) => self.on_dead_lettered(&key, &answer, now),
+            Event::QuarantineChanged => {
                 for pair in self.pairs.values_mut() {
                     match pair.head {
                         Head::Parked => pair.head = Head::Ready { at: now },
-                        Head::InFlight => pair.moved = true,
-                        Head::Ready { .. } | Head::Burying => {}
+                        Head::InFlight => pair.quarantine_changed = true,
+                        Head::Ready { .. } | Head::DeadLettering => {}
                     }
                 }
             }
@@ -209,7 +209,7 @@ impl Courier {
         if !self.leading {
             return Ok(());
         }
-        self.walk_on(now, reads)?;
+        self.continue_scan(now, reads)?;
         self.refill(now, reads)?;
         self.send(now, fx);
         Ok(())
@@ -220,7 +220,7 @@ impl Courier {
         if !self.leading {
             return None;
         }
-        if self.walk.is_some() {
+        if self.scan.is_some() {
             return Some(now);
         }
         if self.in_flight.len() >= IN_FLIGHT_MAX {
@@ -229,23 +229,23 @@ impl Courier {
         }
         let ready = self.pairs.values().filter_map(|pair| match pair.head {
             Head::Ready { at } => Some(at),
-            Head::InFlight | Head::Burying | Head::Parked => None,
+            Head::InFlight | Head::DeadLettering | Head::Parked => None,
         });
         ready.min().map(|at| at.max(now + 1))
     }
 
-    fn begin_walk(&mut self) {
+    fn begin_scan(&mut self) {
         self.pairs.clear();
         self.depths.clear();
         self.left.clear();
         self.stash.clear();
-        self.again = false;
-        self.walk = Some(None);
+        self.rescan = false;
+        self.scan = Some(None);
     }
 
     /// Reads the next page of the outbox scan.
-    fn walk_on(&mut self, now: u64, reads: &dyn OutboxReads) -> Result<(), StorageError> {
-        let Some(after) = self.walk.take() else { return Ok(()) };
+    fn continue_scan(&mut self, now: u64, reads: &dyn OutboxReads) -> Result<(), StorageError> {
+        let Some(after) = self.scan.take() else { return Ok(()) };
         let page = reads.outbox(after.as_ref(), PAGE)?;
         let full = page.len() == PAGE;
         let last = page.last().map(|message| message.key.clone());
@@ -253,8 +253,8 @@ impl Courier {
             self.insert(message, now);
         }
         match last {
-            Some(last) if full => self.walk = Some(Some(last)),
-            _ if self.again => self.begin_walk(),
+            Some(last) if full => self.scan = Some(Some(last)),
+            _ if self.rescan => self.begin_scan(),
             _ => {
                 for message in std::mem::take(&mut self.stash) {
                     self.insert(message, now);
@@ -275,7 +275,7 @@ impl Courier {
             waiting: VecDeque::new(),
             more: false,
             head: Head::Ready { at: now },
-            moved: false,
+            quarantine_changed: false,
             failures: 0,
             last: MessageKey { commit: CommitId::NONE, place: 0, ..message.key.clone() },
         });
@@ -287,7 +287,7 @@ impl Courier {
         if self.in_flight.contains(&message.key) {
             pair.head = Head::InFlight;
             // The message was sent before this scan, and quarantine changes since then were not recorded.
-            pair.moved = true;
+            pair.quarantine_changed = true;
         }
         if pair.more || pair.waiting.len() >= PAIR_MAX {
             pair.more = true;
@@ -304,12 +304,16 @@ impl Courier {
         let pair_key = (key.source.clone(), key.target.clone());
         let (retry_at, counted) = match &answer {
             Answer::Done { .. } | Answer::Gone => {
-                self.figures.delivered += 1;
+                self.metrics.delivered += 1;
                 return self.forget(key, now);
             }
             Answer::Quarantined(_) => {
                 if let Some(pair) = self.pairs.get_mut(&pair_key) {
-                    pair.head = if pair.moved { Head::Ready { at: now + DEFERRED_MS } } else { Head::Parked };
+                    pair.head = if pair.quarantine_changed {
+                        Head::Ready { at: now + DEFERRED_MS }
+                    } else {
+                        Head::Parked
+                    };
                 }
                 return;
             }
@@ -324,16 +328,16 @@ impl Courier {
             return;
         }
         if counted {
-            self.figures.failed += 1;
+            self.metrics.failed += 1;
             pair.failures += 1;
             if pair.failures >= FAILURES_MAX {
-                pair.head = Head::Burying;
+                pair.head = Head::DeadLettering;
                 let last = match answer {
                     Answer::Refused(refusal) => refusal.reason,
                     _ => Cause::EntityFailed.code().to_owned(),
                 };
                 let reason = format!("{FAILURES_MAX} deliveries failed, the last: {last}");
-                fx.push(Effect::Bury { key: key.clone(), reason });
+                fx.push(Effect::DeadLetter { key: key.clone(), reason });
                 return;
             }
         }
@@ -341,9 +345,9 @@ impl Courier {
         pair.head = Head::Ready { at: retry_at.unwrap_or(now + pause) };
     }
 
-    fn on_buried(&mut self, key: &MessageKey, answer: &Answer, now: u64) {
+    fn on_dead_lettered(&mut self, key: &MessageKey, answer: &Answer, now: u64) {
         if matches!(answer, Answer::Done { .. } | Answer::Gone) {
-            self.figures.buried += 1;
+            self.metrics.dead_lettered += 1;
             return self.forget(key, now);
         }
         // The next failed delivery retries the move to the dead letters.
@@ -355,7 +359,7 @@ impl Courier {
 
     /// Drops a message that has left the outbox.
     fn forget(&mut self, key: &MessageKey, now: u64) {
-        if self.walk.is_some() {
+        if self.scan.is_some() {
             self.left.insert(key.clone());
         }
         let pair_key = (key.source.clone(), key.target.clone());
@@ -373,16 +377,16 @@ impl Courier {
 
     /// Reads more messages from the outbox for pairs that have none left in memory.
     fn refill(&mut self, now: u64, reads: &dyn OutboxReads) -> Result<(), StorageError> {
-        if self.walk.is_some() {
+        if self.scan.is_some() {
             return Ok(());
         }
-        let dry: Vec<PairKey> = self
+        let drained: Vec<PairKey> = self
             .pairs
             .iter()
             .filter(|(_, pair)| pair.more && pair.waiting.is_empty())
             .map(|(key, _)| key.clone())
             .collect();
-        for (source, target) in dry {
+        for (source, target) in drained {
             let before_all = MessageKey {
                 target: target.clone(),
                 source: source.clone(),
@@ -411,7 +415,7 @@ impl Courier {
     }
 
     fn send(&mut self, now: u64, fx: &mut Vec<Effect>) {
-        if self.walk.is_some() {
+        if self.scan.is_some() {
             // A pair's oldest message is known only after the scan.
             return;
         }
@@ -422,7 +426,7 @@ impl Courier {
             let Head::Ready { at } = pair.head else { continue };
             let Some(message) = pair.waiting.front().filter(|_| at <= now) else { continue };
             pair.head = Head::InFlight;
-            pair.moved = false;
+            pair.quarantine_changed = false;
             self.in_flight.insert(message.key.clone());
             fx.push(Effect::Deliver(message.clone()));
             if mutants::is(Mutant::DeliverTwice) {

@@ -16,39 +16,45 @@ pub(crate) const fn is_personal(table: Table) -> bool {
 
 impl Snapshot {
     /// Masks a cursor so that it is safe to put in a page token. Returns `None` if the case has no such row.
-    pub(crate) fn hide(&self, table: Table, place: &ListCursor) -> Result<Option<ListCursor>, StorageError> {
-        let places = self.places(table, &place.entity)?;
-        let number = places.iter().position(|key| *key == place.key);
+    pub(crate) fn mask_cursor(
+        &self,
+        table: Table,
+        cursor: &ListCursor,
+    ) -> Result<Option<ListCursor>, StorageError> {
+        let index_keys = self.index_keys(table, &cursor.entity)?;
+        let number = index_keys.iter().position(|key| *key == cursor.key);
         let number = number.and_then(|number| u8::try_from(number).ok());
-        Ok(number
-            .map(|number| ListCursor { key: vec![number, proof(&place.key)], entity: place.entity.clone() }))
+        Ok(number.map(|number| ListCursor {
+            key: vec![number, check_byte(&cursor.key)],
+            entity: cursor.entity.clone(),
+        }))
     }
 
     /// Restores a masked cursor. Returns `None` if the row no longer exists because the applicants' data was
     /// corrected.
-    pub(crate) fn reveal(
+    pub(crate) fn unmask_cursor(
         &self,
         table: Table,
-        hidden: &ListCursor,
+        masked: &ListCursor,
     ) -> Result<Option<ListCursor>, StorageError> {
-        let [number, proven] = hidden.key[..] else { return Ok(None) };
-        let found = self.places(table, &hidden.entity)?.into_iter().nth(usize::from(number));
-        let found = found.filter(|key| proof(key) == proven);
-        Ok(found.map(|key| ListCursor { key, entity: hidden.entity.clone() }))
+        let [number, expected] = masked.key[..] else { return Ok(None) };
+        let found = self.index_keys(table, &masked.entity)?.into_iter().nth(usize::from(number));
+        let found = found.filter(|key| check_byte(key) == expected);
+        Ok(found.map(|key| ListCursor { key, entity: masked.entity.clone() }))
     }
 
     /// Returns a case's index keys in `table`, in key order.
-    fn places(&self, table: Table, entity: &str) -> Result<Vec<Vec<u8>>, StorageError> {
+    fn index_keys(&self, table: Table, entity: &str) -> Result<Vec<Vec<u8>>, StorageError> {
         let Some(this) = EntityKey::parse(entity).ok().and_then(|key| entity_ref(&key)) else {
             return Ok(Vec::new());
         };
         let case = self.entity::<Case>(&this.id)?;
-        Ok(case.map_or_else(Vec::new, |case| case.value.places_in(table).into_iter().collect()))
+        Ok(case.map_or_else(Vec::new, |case| case.value.keys_in(table).into_iter().collect()))
     }
 }
 
 /// Returns a one-byte checksum of a key. It detects nearly every correction and is far too short to reveal a
 /// name.
-fn proof(key: &[u8]) -> u8 {
+fn check_byte(key: &[u8]) -> u8 {
     sha256(key)[0]
 }

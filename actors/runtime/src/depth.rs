@@ -72,7 +72,7 @@ impl Depths {
     }
 
     /// Returns the number of entities with a backlog, and the length of the longest backlog.
-    pub fn figures(&self) -> (usize, u32) {
+    pub fn metrics(&self) -> (usize, u32) {
         let by_entity = self.by_entity.lock();
         (by_entity.len(), by_entity.values().map(|depth| depth.waiting).max().unwrap_or(0))
     }

@@ -2,7 +2,7 @@
 //! entries need no versions of their own.
 
 use crate::{
-    load::load_share,
+    load::load_partial,
     query::{Snapshot, events, origin},
     work::entity_key,
 };
@@ -32,8 +32,8 @@ impl Snapshot {
     /// since `version` of the directory.
     pub fn directory_entry(&self, parts: &[PartName], version: u64) -> Result<EntrySince, StorageError> {
         let this = EntityRef { kind: Kind::Directory, id: ENTITY_ID.to_owned() };
-        let alone = |_: &_| parts.iter().map(|part| (part.clone(), format!("{part}\0"))).collect();
-        let loaded = load_share::<Directory>(&self.view, &this, alone)?;
+        let ranges = |_: &_| parts.iter().map(|part| (part.clone(), format!("{part}\0"))).collect();
+        let loaded = load_partial::<Directory>(&self.view, &this, ranges)?;
         let directory = loaded.map(|(directory, _)| directory).unwrap_or_default();
         let mut now = directory.version();
         let outdated = |changed| EntrySince { seen: Seen::Outdated, changed };
@@ -56,7 +56,7 @@ impl Snapshot {
                     if Directory::touched(event).iter().any(|name| parts.contains(name)) {
                         return Ok(outdated(Some((origin(&row).principal, row.time_ms))));
                     }
-                    now -= u64::from(event.counts());
+                    now -= u64::from(event.bumps_version());
                 }
             }
         }

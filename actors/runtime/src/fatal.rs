@@ -5,26 +5,26 @@ use std::fmt;
 
 /// A fatal error that ends this node's service.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum End {
+pub enum FatalError {
     /// The node's data is corrupt. The node closes itself and reports the reason, because a restart would hit
     /// the same corruption.
-    Rot(String),
+    Corruption(String),
     /// The disk has failed or a task keeps crashing. The process exits and is restarted.
     Failed(String),
 }
 
-impl End {
+impl FatalError {
     /// Classifies a storage error that occurred during the operation `what`.
     pub fn of(what: impl fmt::Display, error: &StorageError) -> Self {
         let text = format!("{what}: {error}");
-        if error.is_rot() { Self::Rot(text) } else { Self::Failed(text) }
+        if error.is_local_corruption() { Self::Corruption(text) } else { Self::Failed(text) }
     }
 }
 
-impl fmt::Display for End {
+impl fmt::Display for FatalError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Rot(text) | Self::Failed(text) => f.write_str(text),
+            Self::Corruption(text) | Self::Failed(text) => f.write_str(text),
         }
     }
 }
@@ -36,12 +36,14 @@ mod tests {
 
     #[test]
     fn only_rot_closes_the_node() {
-        let rot = StorageError::Corrupt { what: ENGINE, detail: "checksum mismatch".into() };
-        assert!(matches!(End::of("loading case/a", &rot), End::Rot(text) if text.contains("case/a")));
+        let corruption = StorageError::Corrupt { what: ENGINE, detail: "checksum mismatch".into() };
+        assert!(
+            matches!(FatalError::of("loading case/a", &corruption), FatalError::Corruption(text) if text.contains("case/a"))
+        );
         let io = StorageError::Engine("IO error".into());
-        assert!(matches!(End::of("timers", &io), End::Failed(_)));
+        assert!(matches!(FatalError::of("timers", &io), FatalError::Failed(_)));
         // Undecodable bytes may be caused by a bug, which would affect every member.
         let own = StorageError::Corrupt { what: "entity", detail: "x".into() };
-        assert!(matches!(End::of("timers", &own), End::Failed(_)));
+        assert!(matches!(FatalError::of("timers", &own), FatalError::Failed(_)));
     }
 }

@@ -1,7 +1,7 @@
 //! Reads for feeds (`okno_domain::feed`): their root records, and the journal entries that they export.
 
 use crate::{
-    codec::{self, What},
+    codec::{self, RecordKind},
     load::unreadable,
     query::{Snapshot, events},
     work::{entity_key, entity_ref},
@@ -10,7 +10,7 @@ use okno_domain::{
     case::Case,
     directory::Directory,
     entity::{EntityRef, Kind},
-    feed::{Batch, Gathering, Journal, Part, Root, Source, Stall, Visit, visit_part},
+    feed::{Batch, BatchBuilder, Journal, Part, Root, Source, Stall, Visit, visit_part},
     registry::AnyEvent,
 };
 use okno_storage::error::StorageError;
@@ -23,7 +23,9 @@ impl Snapshot {
     pub fn feed_head(&self, source: Source) -> Result<Option<Root>, StorageError> {
         let Ok(key) = entity_key(&source.entity()) else { return Ok(None) };
         let Some((_, record)) = self.view.root(&key)? else { return Ok(None) };
-        codec::decode(What::Root(Kind::Feed), &record).map(Some).map_err(|error| unreadable(&key, &error))
+        codec::decode(RecordKind::Root(Kind::Feed), &record)
+            .map(Some)
+            .map_err(|error| unreadable(&key, &error))
     }
 
     /// Builds the feed's next batch from at most `limit` journal entries after `passed`. No entry between the
@@ -36,7 +38,7 @@ impl Snapshot {
         passed: u64,
         limit: usize,
     ) -> Result<(Batch, Option<Stall<StorageError>>), StorageError> {
-        let mut gathering = Gathering::new(source, root, self, directory);
+        let mut gathering = BatchBuilder::new(source, root, self, directory);
         gathering.pass(passed);
         let rows = self.view.journal(passed.max(root.cursor), limit)?;
         for row in &rows {
@@ -87,7 +89,9 @@ impl Journal for Snapshot {
     fn visit(&self, name: &str) -> Result<Option<Visit>, StorageError> {
         let Ok(key) = entity_key(&Source::Facts.entity()) else { return Ok(None) };
         let Some(record) = self.view.part(&key, visit_part(name).as_bytes())? else { return Ok(None) };
-        match codec::decode(What::Part(Kind::Feed), &record).map_err(|error| unreadable(&key, &error))? {
+        match codec::decode(RecordKind::Part(Kind::Feed), &record)
+            .map_err(|error| unreadable(&key, &error))?
+        {
             Part::Visit(visit) => Ok(Some(visit)),
             Part::Held(_) => Ok(None),
         }

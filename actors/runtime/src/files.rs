@@ -17,8 +17,8 @@ const PAGE: usize = 1_024;
 
 /// The status of a file in the replicated state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
-    Kept,
+pub enum FileStatus {
+    Stored,
     /// A commit removed the file.
     Removed,
     /// No commit has ever referenced the file.
@@ -27,54 +27,54 @@ pub enum Standing {
 
 /// Returns true if a majority of voters hold the file on disk, so that it may be committed. Learners do not
 /// count.
-pub fn is_placed(voters: &[u64], holders: &[u64]) -> bool {
+pub fn is_on_quorum(voters: &[u64], holders: &[u64]) -> bool {
     let holding = voters.iter().filter(|voter| holders.contains(voter)).count();
     holding > voters.len() / 2 || (holding > 0 && mutants::is(Mutant::CommitBeforeQuorum))
 }
 
-/// Returns true if a local replica may be deleted. `standing` must have been read after a ReadIndex.
+/// Returns true if a local replica may be deleted. `status` must have been read after a ReadIndex.
 /// `promised` means that a recent upload relies on the replica and may still commit. `old` means that the
 /// replica is older than the retention period for orphans.
-pub fn may_go(standing: Standing, promised: bool, old: bool) -> bool {
-    !promised && (standing == Standing::Removed || (standing == Standing::Unknown && old))
+pub fn may_delete(status: FileStatus, promised: bool, old: bool) -> bool {
+    !promised && (status == FileStatus::Removed || (status == FileStatus::Unknown && old))
 }
 
 /// The ids and sizes of stored files, and the cursor of the next page (`None` if no files were left).
 pub type FilePage = (Vec<(FileId, u64)>, Option<EntityKey>);
 
 impl Snapshot {
-    pub fn file_standing(&self, id: FileId) -> Result<Standing, StorageError> {
+    pub fn file_status(&self, id: FileId) -> Result<FileStatus, StorageError> {
         Ok(match self.entity::<File>(&id.to_string())? {
-            Some(file) if file.value.head().kept.is_some() => Standing::Kept,
+            Some(file) if file.value.head().kept.is_some() => FileStatus::Stored,
             // The file is still referenced, so whatever remains of it is retained.
-            Some(file) if file.value.head().references > 0 => Standing::Kept,
-            Some(_) => Standing::Removed,
-            None => Standing::Unknown,
+            Some(file) if file.value.head().references > 0 => FileStatus::Stored,
+            Some(_) => FileStatus::Removed,
+            None => FileStatus::Unknown,
         })
     }
 
     /// Scans the next `limit` files in id order and returns those that are stored.
     pub fn files_by_id(&self, after: Option<&EntityKey>, limit: usize) -> Result<FilePage, StorageError> {
         let mut keys = self.view.entities(Kind::File.name(), after, limit)?;
-        let mut kept = Vec::with_capacity(keys.len());
+        let mut stored = Vec::with_capacity(keys.len());
         for key in &keys {
             let size =
                 self.entity::<File>(key.id())?.and_then(|file| Some(file.value.head().kept.as_ref()?.size));
-            kept.extend(FileId::parse(key.id()).zip(size));
+            stored.extend(FileId::parse(key.id()).zip(size));
         }
-        Ok((kept, keys.pop()))
+        Ok((stored, keys.pop()))
     }
 
     /// Returns the total size of the files that were last uploaded for `reader` at or after `since_ms`.
-    pub fn files_brought(&self, reader: &Reader, since_ms: i64) -> Result<u64, StorageError> {
-        let [from, to] = [since_ms, i64::MAX].map(|at| rows::file_brought(&reader.part(), at, 0).key);
+    pub fn bytes_uploaded(&self, reader: &Reader, since_ms: i64) -> Result<u64, StorageError> {
+        let [from, to] = [since_ms, i64::MAX].map(|at| rows::file_uploaded(&reader.part(), at, 0).key);
         let (mut bytes, mut last) = (0_u64, None::<(bytes::Bytes, EntityKey)>);
         loop {
             let after = last.as_ref().map(|(key, entity)| (&key[..], entity));
-            let mut page = self.view.rows(Table::FileBrought.number(), &from, &to, after, PAGE)?;
+            let mut page = self.view.rows(Table::FileUploaded.number(), &from, &to, after, PAGE)?;
             bytes = page
                 .iter()
-                .filter_map(|(key, _)| rows::file_brought_size(key))
+                .filter_map(|(key, _)| rows::file_uploaded_size(key))
                 .fold(bytes, u64::saturating_add);
             if page.len() < PAGE {
                 return Ok(bytes);
@@ -90,14 +90,18 @@ mod tests {
 
     #[test]
     fn a_file_is_placed_on_most_voters() {
-        assert!(is_placed(&[1], &[1]) && is_placed(&[1, 2, 3], &[3, 1]));
-        assert!(!is_placed(&[1, 2], &[1]) && !is_placed(&[1, 2, 3], &[1, 1, 4]));
+        assert!(is_on_quorum(&[1], &[1]) && is_on_quorum(&[1, 2, 3], &[3, 1]));
+        assert!(!is_on_quorum(&[1, 2], &[1]) && !is_on_quorum(&[1, 2, 3], &[1, 1, 4]));
     }
 
     #[test]
     fn a_copy_goes_after_its_commit_or_as_an_old_orphan_unless_an_upload_counts_on_it() {
-        assert!(may_go(Standing::Removed, false, false) && may_go(Standing::Unknown, false, true));
-        assert!(!may_go(Standing::Kept, false, true) && !may_go(Standing::Unknown, false, false));
-        assert!(!may_go(Standing::Removed, true, true) && !may_go(Standing::Unknown, true, true));
+        assert!(
+            may_delete(FileStatus::Removed, false, false) && may_delete(FileStatus::Unknown, false, true)
+        );
+        assert!(
+            !may_delete(FileStatus::Stored, false, true) && !may_delete(FileStatus::Unknown, false, false)
+        );
+        assert!(!may_delete(FileStatus::Removed, true, true) && !may_delete(FileStatus::Unknown, true, true));
     }
 }

@@ -6,7 +6,7 @@
 //! number increases, and a later "not applied" is reported as unknown (rule "three honest outcomes").
 
 use crate::{
-    attempts::{self, Course, Step, Way, WireIn},
+    attempts::{self, Destination, RetryState, Step, WireIn},
     call::{self, Answer, Call, CallResult, Cause, SystemCall, SystemResult},
     codec,
     shell::{Clock, Inboxes},
@@ -53,7 +53,7 @@ struct Counters {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct GatewayFigures {
+pub struct GatewayMetrics {
     /// Calls passed to this node's shards.
     pub local: u64,
     /// Calls sent to the leader.
@@ -147,10 +147,10 @@ impl Gateway {
         self.0.inboxes.iter().map(|inbox| inbox.turns.load(Ordering::Relaxed)).collect()
     }
 
-    pub fn figures(&self) -> GatewayFigures {
+    pub fn metrics(&self) -> GatewayMetrics {
         let counters = &self.0.counters;
         let get = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
-        GatewayFigures {
+        GatewayMetrics {
             local: get(&counters.local),
             forwarded: get(&counters.forwarded),
             received: get(&counters.received),
@@ -176,19 +176,20 @@ impl Gateway {
     /// Runs one call, retrying while that is safe and the deadline has not passed.
     async fn run(&self, work: &Arc<Work>, first_attempt: u32, deadline: Instant, trace: &str) -> Answer {
         let inner = &*self.0;
-        let mut course = Course::new(first_attempt);
+        let mut retry_state = RetryState::new(first_attempt);
         loop {
             if Instant::now() >= deadline {
-                return course.expired();
+                return retry_state.expired();
             }
-            let answer = match attempts::way(inner.proposer.role().role, || inner.proposer.is_open()) {
-                Ok(Way::Here) => self.local(work, course.attempt, deadline).await,
-                Ok(Way::Leader(leader)) => {
-                    self.forward(leader, work, (course.attempt, trace), deadline).await
+            let answer = match attempts::destination(inner.proposer.role().role, || inner.proposer.is_open())
+            {
+                Ok(Destination::Here) => self.local(work, retry_state.attempt, deadline).await,
+                Ok(Destination::Leader(leader)) => {
+                    self.forward(leader, work, (retry_state.attempt, trace), deadline).await
                 }
                 Err(answer) => answer,
             };
-            match course.took(answer, inner.clock.now_ms()) {
+            match retry_state.on_attempt(answer, inner.clock.now_ms()) {
                 Step::End(answer) => return answer,
                 Step::Again { pause_ms } => {
                     inner.counters.retries.fetch_add(1, Ordering::Relaxed);

@@ -75,7 +75,7 @@ impl Reason {
 
 /// The reason why this node rejects a call.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Shut {
+pub struct Rejection {
     pub cause: Cause,
     /// A diagnostic message for engineers.
     pub detail: String,
@@ -83,7 +83,7 @@ pub struct Shut {
 
 /// The admission level and diagnostic message of one [`Reason`].
 #[derive(Debug, Default)]
-struct Leaf {
+struct ReasonState {
     level: AtomicU8,
     detail: Mutex<String>,
 }
@@ -92,26 +92,26 @@ struct Leaf {
 #[derive(Debug)]
 pub struct Intake {
     /// One entry per reason, in the order of [`Reason::ALL`].
-    leaves: [Leaf; Reason::ALL.len()],
+    states: [ReasonState; Reason::ALL.len()],
 }
 
 impl Default for Intake {
     fn default() -> Self {
-        Self { leaves: array::from_fn(|_| Leaf::default()) }
+        Self { states: array::from_fn(|_| ReasonState::default()) }
     }
 }
 
 impl Intake {
     /// Sets the admission level for one reason. It stays in force until it is set again.
     pub fn set(&self, reason: Reason, level: Level, detail: &str) {
-        let leaf = self.leaf(reason);
-        detail.clone_into(&mut leaf.detail.lock());
-        leaf.level.store(level as u8, Ordering::Relaxed);
+        let state_of = self.state_of(reason);
+        detail.clone_into(&mut state_of.detail.lock());
+        state_of.level.store(level as u8, Ordering::Relaxed);
     }
 
     /// Returns the admission level for one reason.
     pub fn level_of(&self, reason: Reason) -> Level {
-        Level::of(self.leaf(reason).level.load(Ordering::Relaxed))
+        Level::of(self.state_of(reason).level.load(Ordering::Relaxed))
     }
 
     /// Returns the strictest level of all reasons.
@@ -126,9 +126,9 @@ impl Intake {
 
     /// Returns the local shortage for which this node currently rejects its own clients' calls of this class,
     /// if any.
-    pub fn refuses_here(&self, class: Class) -> Option<Shut> {
+    pub fn refuses_here(&self, class: Class) -> Option<Rejection> {
         let reason = self.strictest(class, Reason::is_local)?;
-        Some(Shut { cause: reason.cause(), detail: self.leaf(reason).detail.lock().clone() })
+        Some(Rejection { cause: reason.cause(), detail: self.state_of(reason).detail.lock().clone() })
     }
 
     fn strictest(&self, class: Class, counts: fn(Reason) -> bool) -> Option<Reason> {
@@ -142,10 +142,10 @@ impl Intake {
         found.map(|(_, reason)| reason)
     }
 
-    fn leaf(&self, reason: Reason) -> &Leaf {
+    fn state_of(&self, reason: Reason) -> &ReasonState {
         match reason {
-            Reason::Power => &self.leaves[0],
-            Reason::Disk => &self.leaves[1],
+            Reason::Power => &self.states[0],
+            Reason::Disk => &self.states[1],
         }
     }
 }
@@ -196,7 +196,7 @@ mod tests {
         intake.set(Reason::Disk, Level::Closed, "full");
         assert_eq!(intake.refuses_here(Class::New), None, "the leader says so, after request memory");
         intake.set(Reason::Power, Level::Completions, "the battery is low");
-        let shut = Shut { cause: Cause::PowerFailing, detail: "the battery is low".into() };
+        let shut = Rejection { cause: Cause::PowerFailing, detail: "the battery is low".into() };
         assert_eq!(intake.refuses_here(Class::New), Some(shut));
         assert_eq!(intake.refuses_here(Class::Completion), None);
     }

@@ -60,11 +60,11 @@ pub mod work;
 pub mod world;
 
 pub use call::{Answer, Call, CallResult, Cause, REASONS, SystemCall, SystemResult};
-pub use fatal::End;
+pub use fatal::FatalError;
 pub use gateway::{Forwarder, Gateway};
 pub use query::{
     CaseFilter, CasePage, Change, Changes, EntityInfo, HistoryEntry, ListCursor, Query, Read, Snapshot,
 };
-pub use runtime::{Fatal, Runtime, RuntimeError, RuntimeFigures, RuntimeHandle, RuntimeSettings};
+pub use runtime::{Fatal, Runtime, RuntimeError, RuntimeHandle, RuntimeMetrics, RuntimeSettings};
 pub use settings::ActorsSection;
 pub use shard::ShardSettings;

@@ -2,7 +2,7 @@
 
 use crate::{
     cell::{AnyCell, Cell, CellStart},
-    codec::{self, CodecError, TIMERS_PART, What},
+    codec::{self, CodecError, RecordKind, TIMERS_PART},
     sys::{SysCell, SysStart},
     work::{entity_key, entity_ref},
 };
@@ -37,19 +37,20 @@ pub fn load_state<E: Registered>(
     from_stored::<E>(&this.id, &stored).map(Some).map_err(|error| unreadable(&key, &error))
 }
 
-/// Loads an entity partially: only the parts whose names fall in the ranges `[from, to)` returned by `which`.
+/// Loads an entity partially: only the parts whose names fall in the ranges `[from, to)` returned by `ranges`.
 /// The caller must not query the entity about other parts. Returns the entity and the log index of its last
 /// commit, or `None` if it has no commits.
-pub fn load_share<E: Registered>(
+pub fn load_partial<E: Registered>(
     view: &StateView,
     this: &EntityRef,
-    which: impl FnOnce(&E::Root) -> Vec<(String, String)>,
+    ranges: impl FnOnce(&E::Root) -> Vec<(String, String)>,
 ) -> Result<Option<(E, u64)>, StorageError> {
     let Ok(key) = entity_key(this) else { return Ok(None) };
     let Some((head_index, record)) = view.root(&key)? else { return Ok(None) };
-    let root = codec::decode::<E::Root>(What::Root(E::KIND), &record).map_err(|e| unreadable(&key, &e))?;
+    let root =
+        codec::decode::<E::Root>(RecordKind::Root(E::KIND), &record).map_err(|e| unreadable(&key, &e))?;
     let mut parts = Vec::new();
-    for (from, to) in which(&root) {
+    for (from, to) in ranges(&root) {
         for (name, record) in view.parts_between(&key, from.as_bytes(), to.as_bytes())? {
             parts.push(part::<E>(&name, &record).map_err(|error| unreadable(&key, &error))?);
         }
@@ -59,17 +60,17 @@ pub fn load_share<E: Registered>(
 
 fn part<E: Registered>(name: &[u8], record: &Record) -> Result<(String, E::Part), CodecError> {
     let name = std::str::from_utf8(name).map_err(|error| CodecError::Malformed {
-        kind: What::Part(E::KIND).number(),
+        kind: RecordKind::Part(E::KIND).number(),
         detail: format!("name of a part: {error}"),
     })?;
-    Ok((name.to_owned(), codec::decode::<E::Part>(What::Part(E::KIND), record)?))
+    Ok((name.to_owned(), codec::decode::<E::Part>(RecordKind::Part(E::KIND), record)?))
 }
 
 pub(crate) fn from_stored<E: Registered>(
     id: &str,
     stored: &StoredEntity,
 ) -> Result<LoadedState<E>, CodecError> {
-    let root = codec::decode::<E::Root>(What::Root(E::KIND), &stored.root)?;
+    let root = codec::decode::<E::Root>(RecordKind::Root(E::KIND), &stored.root)?;
     let mut timers = Vec::new();
     let mut parts = Vec::with_capacity(stored.parts.len());
     for (name, record) in &stored.parts {
@@ -154,7 +155,7 @@ pub fn cell_of<E: Registered>(
     term: u64,
 ) -> Result<Result<Cell<E>, String>, StorageError> {
     let Ok(key) = entity_key(&this) else { return Ok(Err("not an entity key".into())) };
-    let floor_ms = view.mark()?.time_ms;
+    let floor_ms = view.position()?.time_ms;
     let stored = view.entity(&key)?;
     // `load` runs domain code on stored bytes, so a panic in it is this entity's fault like any other.
     let loaded = std::panic::catch_unwind(|| {

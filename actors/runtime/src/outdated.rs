@@ -2,7 +2,7 @@
 //! deadlines were computed with a superseded production calendar. A node updates them in the background.
 
 use crate::{
-    load::{load_share, load_state},
+    load::{load_partial, load_state},
     query::{ListCursor, Snapshot, after_prefix},
     world::World,
 };
@@ -23,10 +23,10 @@ impl Snapshot {
         after: Option<&ListCursor>,
         limit: usize,
     ) -> Result<Page, StorageError> {
-        self.behind(Table::CaseByOffice, (&[], &after_prefix(&[])), after, limit, |this| {
+        self.scan_after(Table::CaseByOffice, (&[], &after_prefix(&[])), after, limit, |this| {
             // The officer part alone shows whether the other parts have their index rows.
             let share =
-                load_share::<Case>(&self.view, this, |_| vec![("officer:".into(), "officer;".into())])?;
+                load_partial::<Case>(&self.view, this, |_| vec![("officer:".into(), "officer;".into())])?;
             Ok(share.is_some_and(|(case, _)| case.head().number.is_none() || !case.is_listed()))
         })
     }
@@ -41,32 +41,32 @@ impl Snapshot {
         // The states from acceptance to hand-over are adjacent in the index.
         let from = rows::case_by_state_prefix(State::Accepted, None);
         let to = after_prefix(&rows::case_by_state_prefix(State::ReadyForIssue, None));
-        self.behind(Table::CaseByState, (&from, &to), after, limit, |this| {
+        self.scan_after(Table::CaseByState, (&from, &to), after, limit, |this| {
             let Some(loaded) = load_state::<Case>(&self.view, this)? else { return Ok(false) };
             let timer =
                 |name: &str| loaded.timers.iter().find(|timer| timer.name == name).map(|timer| timer.due_ms);
-            Ok(loaded.state.is_miscounted(&world.catalogue, &world.directory, timer))
+            Ok(loaded.state.needs_recount(&world.catalogue, &world.directory, timer))
         })
     }
 
-    fn behind(
+    fn scan_after(
         &self,
         table: Table,
         (from, to): (&[u8], &[u8]),
         after: Option<&ListCursor>,
         limit: usize,
-        is_behind: impl Fn(&EntityRef) -> Result<bool, StorageError>,
+        is_outdated: impl Fn(&EntityRef) -> Result<bool, StorageError>,
     ) -> Result<Page, StorageError> {
         let place =
             after.and_then(|after| Some((after.key.as_slice(), EntityKey::parse(&after.entity).ok()?)));
-        let behind = place.as_ref().map(|(key, entity)| (*key, entity));
-        let rows = self.view.rows(table.number(), from, to, behind, limit)?;
+        let scan_after = place.as_ref().map(|(key, entity)| (*key, entity));
+        let rows = self.view.rows(table.number(), from, to, scan_after, limit)?;
         let next = rows.last().filter(|_| rows.len() == limit);
         let next = next.map(|(key, entity)| ListCursor { key: key.to_vec(), entity: entity.to_string() });
         let mut found = Vec::new();
         for (_, entity) in rows {
             let this = EntityRef { kind: Kind::Case, id: entity.id().to_owned() };
-            if is_behind(&this)? {
+            if is_outdated(&this)? {
                 found.push(this.id);
             }
         }

@@ -3,10 +3,13 @@
 //! "reads name their consistency"). Reads that must agree with each other share one [`Snapshot`].
 
 use crate::{
-    codec::{self, What},
+    codec::{self, RecordKind},
     cursors::is_personal,
-    load::{LoadedState, load_share, load_state, unreadable},
-    sys::{OwnEvent, POWER_ENTITY, PowerNote, QUARANTINE_ENTITY, QUARANTINES_MAX, SysEvent, WITH_EVENTS},
+    load::{LoadedState, load_partial, load_state, unreadable},
+    sys::{
+        POWER_ENTITY, PowerNote, QUARANTINE_ENTITY, QUARANTINES_MAX, SysEvent, SystemJournalEvent,
+        WITH_EVENTS,
+    },
     work::{entity_key, entity_ref},
     world::{World, Worlds},
 };
@@ -17,8 +20,8 @@ use okno_domain::{
     entity::{Entity, EntityRef, Origin, Principal, Row},
     exchange::BodyRef,
     number::CaseNumber,
-    people::TypedName,
-    queue::{Queue, Share},
+    people::NameQuery,
+    queue::{Queue, Subset},
     registry::{AnyEvent, Kind, Registered},
     rows::{self, ApplicantKey, Table},
     with_kind,
@@ -54,7 +57,7 @@ pub enum CaseFilter {
     /// The accepted case with this number.
     Number(CaseNumber),
     /// Cases with a matching applicant name, newest first for each name.
-    Name { office: String, name: TypedName },
+    Name { office: String, name: NameQuery },
     /// Cases that match the last digits of an applicant's telephone number
     /// ([`okno_domain::typed::phone_key`]), newest first.
     Phone { office: String, phone: String },
@@ -63,7 +66,7 @@ pub enum CaseFilter {
 }
 
 /// A pagination cursor: the next page starts after this index row. In lists by name or telephone, `key` is
-/// masked by [`Snapshot::hide`].
+/// masked by [`Snapshot::mask_cursor`].
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct ListCursor {
     pub key: Vec<u8>,
@@ -87,7 +90,7 @@ pub struct CasePage {
     /// The cursor of the next page, or `None` on the last page.
     pub next: Option<ListCursor>,
     /// True if the cursor's row no longer exists, so the client must restart the list.
-    pub lost: bool,
+    pub cursor_lost: bool,
     pub applied_index: u64,
 }
 
@@ -104,11 +107,11 @@ pub struct HistoryEntry {
 
 /// One journal entry of a system entity: an operation by the cluster itself or by an administrator.
 #[derive(Debug, Clone, PartialEq)]
-pub struct OwnHistoryEntry {
+pub struct SystemHistoryEntry {
     pub index: u64,
     pub time_ms: i64,
     pub origin: Origin,
-    pub events: Vec<OwnEvent>,
+    pub events: Vec<SystemJournalEvent>,
 }
 
 /// An applied log entry that changed an entity, as delivered to watchers.
@@ -216,7 +219,7 @@ impl Query {
     }
 
     /// Loads an office's queue with only the parts that `share` selects.
-    pub fn queue(&self, office: &str, share: Share) -> Result<Option<Read<Queue>>, StorageError> {
+    pub fn queue(&self, office: &str, share: Subset) -> Result<Option<Read<Queue>>, StorageError> {
         self.snapshot()?.queue(office, share)
     }
 
@@ -261,18 +264,18 @@ impl Query {
     }
 
     /// Returns the history of system entities before log index `before`, newest first.
-    pub fn own_history(&self, before: u64, limit: usize) -> Result<Vec<OwnHistoryEntry>, StorageError> {
-        self.snapshot()?.own_history(before, limit)
+    pub fn system_history(&self, before: u64, limit: usize) -> Result<Vec<SystemHistoryEntry>, StorageError> {
+        self.snapshot()?.system_history(before, limit)
     }
 
     /// Returns the latest power note. `None` means that no node has ever reported a power problem.
     pub fn power_note(&self) -> Result<Option<PowerNote>, StorageError> {
-        let key = own_key(POWER_ENTITY);
+        let key = system_key(POWER_ENTITY);
         let Some(row) = self.snapshot()?.view.last_of(&key)? else { return Ok(None) };
         let Some(record) = row.events.last() else { return Ok(None) };
-        match OwnEvent::decode(record).map_err(|error| unreadable(&key, &error))? {
-            OwnEvent::Power(note) => Ok(Some(note)),
-            OwnEvent::System(_) => Ok(None),
+        match SystemJournalEvent::decode(record).map_err(|error| unreadable(&key, &error))? {
+            SystemJournalEvent::Power(note) => Ok(Some(note)),
+            SystemJournalEvent::System(_) => Ok(None),
         }
     }
 
@@ -306,7 +309,7 @@ pub struct Snapshot {
 
 impl Snapshot {
     pub fn of(view: StateView) -> Result<Self, StorageError> {
-        let mark = view.mark()?;
+        let mark = view.position()?;
         Ok(Self { view, applied_index: mark.index, time_ms: mark.time_ms })
     }
 
@@ -316,8 +319,8 @@ impl Snapshot {
         let Ok(holder) = entity_key(&body.holder) else { return Ok(None) };
         let Row { table, key } = rows::body(body.number);
         let Some(record) = self.view.row(table.number(), &key, &holder)?.flatten() else { return Ok(None) };
-        let bytes = codec::kept(&record).map_err(|error| unreadable(&holder, &error))?;
-        match body.prove(&bytes) {
+        let bytes = codec::decode_payload(&record).map_err(|error| unreadable(&holder, &error))?;
+        match body.verify(&bytes) {
             Ok(()) => Ok(Some(bytes)),
             Err(disproved) => Err(StorageError::Corrupt { what: "body", detail: disproved.to_string() }),
         }
@@ -335,9 +338,9 @@ impl Snapshot {
     }
 
     /// Loads an office's queue with only the parts that `share` selects.
-    pub fn queue(&self, office: &str, share: Share) -> Result<Option<Read<Queue>>, StorageError> {
+    pub fn queue(&self, office: &str, share: Subset) -> Result<Option<Read<Queue>>, StorageError> {
         let this = EntityRef { kind: Kind::Queue, id: office.to_owned() };
-        let loaded = load_share::<Queue>(&self.view, &this, |root| share.stretches(root))?;
+        let loaded = load_partial::<Queue>(&self.view, &this, |root| share.ranges(root))?;
         Ok(loaded.map(|(value, head_index)| Read { value, head_index, applied_index: self.applied_index }))
     }
 
@@ -349,16 +352,21 @@ impl Snapshot {
     ) -> Result<CasePage, StorageError> {
         let (table, from, to) = range(filter);
         let mut cases = Vec::new();
-        let revealed = match after {
-            Some(after) if is_personal(table) => match self.reveal(table, after)? {
+        let unmasked = match after {
+            Some(after) if is_personal(table) => match self.unmask_cursor(table, after)? {
                 None => {
-                    return Ok(CasePage { cases, next: None, lost: true, applied_index: self.applied_index });
+                    return Ok(CasePage {
+                        cases,
+                        next: None,
+                        cursor_lost: true,
+                        applied_index: self.applied_index,
+                    });
                 }
-                revealed => revealed,
+                unmasked => unmasked,
             },
             _ => None,
         };
-        let after = revealed.as_ref().or(after);
+        let after = unmasked.as_ref().or(after);
         let mut place =
             after.and_then(|after| Some((after.key.clone(), EntityKey::parse(&after.entity).ok()?)));
         let mut seen = 0;
@@ -367,8 +375,8 @@ impl Snapshot {
             if want == 0 {
                 break;
             }
-            let behind = place.as_ref().map(|(key, entity)| (key.as_slice(), entity));
-            let rows = self.view.rows(table.number(), &from, &to, behind, want)?;
+            let start_after = place.as_ref().map(|(key, entity)| (key.as_slice(), entity));
+            let rows = self.view.rows(table.number(), &from, &to, start_after, want)?;
             let ended = rows.len() < want;
             seen += rows.len();
             for (key, entity) in rows {
@@ -381,16 +389,21 @@ impl Snapshot {
                 place = Some((key.to_vec(), entity));
             }
             if ended {
-                return Ok(CasePage { cases, next: None, lost: false, applied_index: self.applied_index });
+                return Ok(CasePage {
+                    cases,
+                    next: None,
+                    cursor_lost: false,
+                    applied_index: self.applied_index,
+                });
             }
         }
         let mut next = place.map(|(key, entity)| ListCursor { key, entity: entity.to_string() });
-        let mut lost = false;
+        let mut cursor_lost = false;
         if let (Some(place), true) = (&next, is_personal(table)) {
-            next = self.hide(table, place)?;
-            lost = next.is_none();
+            next = self.mask_cursor(table, place)?;
+            cursor_lost = next.is_none();
         }
-        Ok(CasePage { cases, next, lost, applied_index: self.applied_index })
+        Ok(CasePage { cases, next, cursor_lost, applied_index: self.applied_index })
     }
 
     pub fn history(
@@ -414,14 +427,14 @@ impl Snapshot {
             .collect()
     }
 
-    pub fn own_history(&self, before: u64, limit: usize) -> Result<Vec<OwnHistoryEntry>, StorageError> {
+    pub fn system_history(&self, before: u64, limit: usize) -> Result<Vec<SystemHistoryEntry>, StorageError> {
         let mut rows = Vec::new();
         for name in WITH_EVENTS {
-            let key = own_key(name);
+            let key = system_key(name);
             for row in self.view.recent(&key, before, limit)? {
-                let events: Result<Vec<_>, _> = row.events.iter().map(OwnEvent::decode).collect();
+                let events: Result<Vec<_>, _> = row.events.iter().map(SystemJournalEvent::decode).collect();
                 let events = events.map_err(|error| unreadable(&key, &error))?;
-                rows.push(OwnHistoryEntry {
+                rows.push(SystemHistoryEntry {
                     index: row.index,
                     time_ms: row.time_ms,
                     origin: origin(&row),
@@ -493,14 +506,14 @@ impl Snapshot {
     /// Returns when an entity was last quarantined. The quarantine row holds only the reason, so the time
     /// comes from the journal.
     fn quarantined_ms(&self, key: &EntityKey) -> Result<Option<i64>, StorageError> {
-        let keeper = own_key(QUARANTINE_ENTITY);
+        let owner = system_key(QUARANTINE_ENTITY);
         let (mut after, mut last) = (0, None);
         for _ in 0..QUARANTINE_PAGES_MAX {
-            let rows = self.view.history(&keeper, after, QUARANTINE_PAGE)?;
+            let rows = self.view.history(&owner, after, QUARANTINE_PAGE)?;
             for row in &rows {
                 for record in &row.events {
-                    let event: SysEvent = codec::decode(What::SystemEvent, record)
-                        .map_err(|error| unreadable(&keeper, &error))?;
+                    let event: SysEvent = codec::decode(RecordKind::SystemEvent, record)
+                        .map_err(|error| unreadable(&owner, &error))?;
                     if matches!(event, SysEvent::Quarantined { entity, .. } if entity == key.as_str()) {
                         last = Some(row.time_ms);
                     }
@@ -517,7 +530,7 @@ impl Snapshot {
 }
 
 /// Returns the key of a system entity.
-fn own_key(name: &str) -> EntityKey {
+fn system_key(name: &str) -> EntityKey {
     EntityKey::parse(name).expect("names of system entities are well-formed")
 }
 
@@ -535,7 +548,7 @@ pub(crate) fn events(kind: Kind, key: &EntityKey, row: &JournalEntry) -> Result<
         row.events
             .iter()
             .map(|record| {
-                codec::decode::<<E as Entity>::Event>(What::Event(kind), record)
+                codec::decode::<<E as Entity>::Event>(RecordKind::Event(kind), record)
                     .map(<E as Registered>::event_into)
                     .map_err(|error| unreadable(key, &error))
             })
@@ -591,7 +604,7 @@ fn matches(filter: &CaseFilter, key: &[u8]) -> bool {
 /// Returns true if `key` is the case's first matching row. A case whose applicants share a name or telephone
 /// number has several matching rows but must be listed only once.
 fn is_first(case: &Case, table: Table, (from, to): (&[u8], &[u8]), filter: &CaseFilter, key: &[u8]) -> bool {
-    let places = case.places_in(table);
+    let places = case.keys_in(table);
     let mut found =
         places.iter().filter(|place| (from..to).contains(&place.as_slice()) && matches(filter, place));
     found.next().is_some_and(|first| first == key)

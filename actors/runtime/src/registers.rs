@@ -14,11 +14,11 @@ use okno_storage::{commit::EntityKey, error::StorageError};
 
 /// The maximum number of entities scanned for one page (some tens of milliseconds). A selective filter may
 /// therefore give a short page.
-const LOOKED_AT_MAX: usize = 1_000;
+const SCANNED_MAX: usize = 1_000;
 
 /// One page of register entries, complaints or guides.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Found<E> {
+pub struct ListPage<E> {
     /// The matching entities, each with its id.
     pub items: Vec<(String, E)>,
     /// The cursor of the next page, or `None` on the last page.
@@ -27,7 +27,7 @@ pub struct Found<E> {
 
 /// A filter that selects an office's complaints by registration date. Both bounds are inclusive.
 #[derive(Debug, Clone, Copy)]
-pub struct Complaints<'a> {
+pub struct ComplaintFilter<'a> {
     pub office: &'a str,
     pub from: jiff::civil::Date,
     pub to: jiff::civil::Date,
@@ -40,20 +40,20 @@ impl Snapshot {
         (table, from, to): (Table, &[u8], &[u8]),
         after: Option<&ListCursor>,
         limit: usize,
-        wanted: impl Fn(&[u8], &E) -> bool,
-    ) -> Result<Found<E>, StorageError> {
+        filter: impl Fn(&[u8], &E) -> bool,
+    ) -> Result<ListPage<E>, StorageError> {
         let after =
             after.and_then(|after| Some((after.key.as_slice(), EntityKey::parse(&after.entity).ok()?)));
-        let behind = after.as_ref().map(|(key, entity)| (*key, entity));
+        let start_after = after.as_ref().map(|(key, entity)| (*key, entity));
         // One extra row shows whether there is a next page.
-        let rows = self.view.rows(table.number(), from, to, behind, LOOKED_AT_MAX + 1)?;
-        let mut found = Found { items: Vec::new(), next: None };
+        let rows = self.view.rows(table.number(), from, to, start_after, SCANNED_MAX + 1)?;
+        let mut found = ListPage { items: Vec::new(), next: None };
         for (place, (key, entity)) in rows.iter().enumerate() {
-            if let Some(read) = self.entity::<E>(entity.id())?.filter(|read| wanted(key, &read.value)) {
+            if let Some(read) = self.entity::<E>(entity.id())?.filter(|read| filter(key, &read.value)) {
                 found.items.push((entity.id().to_owned(), read.value));
             }
             let seen = place + 1;
-            if seen < rows.len() && (found.items.len() >= limit || seen == LOOKED_AT_MAX) {
+            if seen < rows.len() && (found.items.len() >= limit || seen == SCANNED_MAX) {
                 found.next = Some(ListCursor { key: key.to_vec(), entity: entity.to_string() });
                 break;
             }
@@ -71,7 +71,7 @@ impl Snapshot {
         Ok(self.found((Table::EntryByNumber, &key, &after_prefix(&key)), None, 1, |_, _| true)?.items.pop())
     }
 
-    /// Searches a register. Returns the entries that pass `wanted` and contain a word that starts with the
+    /// Searches a register. Returns the entries that pass `filter` and contain a word that starts with the
     /// longest search term. Without search terms it scans all entries, newest first. Returns `None` if the
     /// entry that ended the previous page has since been corrected; the caller must then restart the list.
     ///
@@ -80,15 +80,15 @@ impl Snapshot {
     pub fn register_entries(
         &self,
         register: &str,
-        asked: &Asked,
+        terms: &Asked,
         after: Option<&ListCursor>,
         limit: usize,
-        wanted: impl Fn(&Entry) -> bool,
-    ) -> Result<Option<Found<Entry>>, StorageError> {
-        let Some(beginning) = asked.longest() else {
+        filter: impl Fn(&Entry) -> bool,
+    ) -> Result<Option<ListPage<Entry>>, StorageError> {
+        let Some(beginning) = terms.longest() else {
             let from = rows::entry_prefix(register, "");
             let range = (Table::EntryByNumber, from.as_slice(), &after_prefix(&from)[..]);
-            return self.found(range, after, limit, |_, entry| wanted(entry)).map(Some);
+            return self.found(range, after, limit, |_, entry| filter(entry)).map(Some);
         };
         let key_of = |entry: &Entry, word: &str| rows::entry_by_word(register, word, entry.head().number).key;
         let entry_at = |place: &ListCursor| match EntityKey::parse(&place.entity) {
@@ -110,7 +110,7 @@ impl Snapshot {
         let mut found = self.found(range, revealed.as_ref(), limit, |key, entry: &Entry| {
             // An entry with several matching words is listed only under the first.
             let first = entry.words().iter().find(|word| word.starts_with(beginning));
-            first.is_some_and(|word| key_of(entry, word) == key) && wanted(entry)
+            first.is_some_and(|word| key_of(entry, word) == key) && filter(entry)
         })?;
         if let Some(next) = &mut found.next {
             let hidden = entry_at(next)?.and_then(|entry| {
@@ -126,10 +126,10 @@ impl Snapshot {
     /// Lists complaints in order of registration.
     pub fn complaints(
         &self,
-        which: Complaints<'_>,
+        which: ComplaintFilter<'_>,
         after: Option<&ListCursor>,
         limit: usize,
-    ) -> Result<Found<Complaint>, StorageError> {
+    ) -> Result<ListPage<Complaint>, StorageError> {
         let table = if which.open_only { Table::ComplaintOpen } else { Table::ComplaintByDay };
         let from = rows::complaint_prefix(which.office, which.from);
         let to = after_prefix(&rows::complaint_prefix(which.office, which.to));
@@ -141,8 +141,8 @@ impl Snapshot {
         &self,
         after: Option<&ListCursor>,
         limit: usize,
-        wanted: impl Fn(&Guide) -> bool,
-    ) -> Result<Found<Guide>, StorageError> {
-        self.found((Table::Guide, &[], &[]), after, limit, |_, guide| wanted(guide))
+        filter: impl Fn(&Guide) -> bool,
+    ) -> Result<ListPage<Guide>, StorageError> {
+        self.found((Table::Guide, &[], &[]), after, limit, |_, guide| filter(guide))
     }
 }

@@ -5,23 +5,23 @@ use crate::{
     call::Answer,
     cell::{CellEnv, CommitCounter, Generation},
     channels::{
-        Keeper,
-        tracker::{Forwards, KeeperParts},
+        ChannelTracker,
+        tracker::{ForwardRouter, TrackerParts},
     },
-    courier::{self, CourierFigures},
+    courier::{self, CourierMetrics},
     depth::Depths,
-    fatal::End,
-    gateway::{Forwarder, Gateway, GatewayFigures},
+    fatal::FatalError,
+    gateway::{Forwarder, Gateway, GatewayMetrics},
     load::{CellFactory, StorageCells},
     query::Query,
     settings::ActorsSection,
-    shard::{Input, ShardFigures, ShardSettings},
+    shard::{Input, ShardMetrics, ShardSettings},
     shell::{
         Clock, Inbox, Inboxes, ShardSinks, Shards, ShardsStart, courier::CourierTask, supervise::supervise,
         timers::ScannerTask,
     },
     sys,
-    timers::{self, TimerFigures},
+    timers::{self, TimerMetrics},
     work::{SystemWork, Work},
     world::{self, Worlds},
 };
@@ -48,7 +48,7 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 /// The callback for fatal errors. Corrupt data closes the node; any other error ends the process, and the
 /// callback does not return.
-pub type Fatal = Arc<dyn Fn(End) + Send + Sync>;
+pub type Fatal = Arc<dyn Fn(FatalError) + Send + Sync>;
 
 /// The maximum number of applied messages or timers queued for the courier or the scanner. On overflow that
 /// task rescans storage.
@@ -93,26 +93,26 @@ pub enum RuntimeError {
 
 /// Submits system operations on behalf of the node itself, as the principal `node/<id>`.
 #[derive(Clone)]
-pub struct Own {
+pub struct SystemClient {
     inboxes: Inboxes,
     principal: Principal,
     clock: Clock,
 }
 
-impl Own {
-    pub fn ask(&self, op: SystemOp) -> oneshot::Receiver<Answer> {
-        let work = SystemWork::own(op, self.principal.clone(), self.clock.now_ms());
+impl SystemClient {
+    pub fn submit(&self, op: SystemOp) -> oneshot::Receiver<Answer> {
+        let work = SystemWork::internal(op, self.principal.clone(), self.clock.now_ms());
         self.inboxes.internal(Arc::new(Work::System(work)))
     }
 }
 
 /// Metrics of all parts of the runtime.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct RuntimeFigures {
-    pub gateway: GatewayFigures,
-    pub shards: Vec<ShardFigures>,
-    pub courier: CourierFigures,
-    pub timers: TimerFigures,
+pub struct RuntimeMetrics {
+    pub gateway: GatewayMetrics,
+    pub shards: Vec<ShardMetrics>,
+    pub courier: CourierMetrics,
+    pub timers: TimerMetrics,
     /// The number of entities with a message backlog, and the length of the longest backlog.
     pub message_depths: (usize, u32),
 }
@@ -122,10 +122,10 @@ pub struct RuntimeHandle {
     pub gateway: Gateway,
     pub query: Query,
     /// Manages delivery leases on the leader, and sends requests about them to the leader.
-    pub channels: Keeper,
+    pub channels: ChannelTracker,
     listener: Arc<Listener>,
     shards: Mutex<Shards>,
-    own: Own,
+    system_client: SystemClient,
     courier: Arc<CourierTask>,
     scanner: Arc<ScannerTask>,
     depths: Arc<Depths>,
@@ -169,7 +169,7 @@ impl Runtime {
             ..settings.shard
         };
         let inboxes = Inboxes::new((0..shards).map(|_| Inbox::new(shard_settings.calls_max)).collect());
-        let own = Own { inboxes: inboxes.clone(), principal: node.clone(), clock };
+        let system_client = SystemClient { inboxes: inboxes.clone(), principal: node.clone(), clock };
         let (courier_events, courier_queue) = mpsc::unbounded_channel();
         let (scanner_events, scanner_queue) = mpsc::unbounded_channel();
         let (watchers, _) = broadcast::channel(WATCH_SLICES);
@@ -191,7 +191,7 @@ impl Runtime {
             sinks: Arc::new(Sinks {
                 courier: courier_events.clone(),
                 scanner: scanner_events.clone(),
-                own: own.clone(),
+                system_client: system_client.clone(),
             }),
             clock,
             fatal: Arc::clone(&settings.fatal),
@@ -200,23 +200,23 @@ impl Runtime {
             reader: reader.clone(),
             inboxes: inboxes.clone(),
             depths: Arc::clone(&depths),
-            own: own.clone(),
+            system_client: system_client.clone(),
             clock,
             proposer: Arc::clone(&proposer),
             feed: Feed::new(courier_events.clone()),
             queue: tokio::sync::Mutex::new(courier_queue),
-            figures: Mutex::default(),
+            metrics: Mutex::default(),
         });
         let scanner = Arc::new(ScannerTask {
             reader: reader.clone(),
             proposer: Arc::clone(&proposer),
             inboxes: inboxes.clone(),
-            own: own.clone(),
+            system_client: system_client.clone(),
             clock,
             marker_every_ms: actors.marker_every_ms(),
             feed: Feed::new(scanner_events.clone()),
             queue: tokio::sync::Mutex::new(scanner_queue),
-            figures: Mutex::default(),
+            metrics: Mutex::default(),
         });
         let listener = Arc::new(Listener {
             proposer: Arc::clone(&proposer),
@@ -234,7 +234,7 @@ impl Runtime {
             clock,
         );
         let query = Query::new(reader, worlds, watchers);
-        let channels = Keeper::new(KeeperParts {
+        let channels = ChannelTracker::new(TrackerParts {
             proposer: Arc::clone(&proposer),
             forwarder,
             gateway: gateway.clone(),
@@ -245,14 +245,14 @@ impl Runtime {
 
         let stop = CancellationToken::new();
         let tasks = TaskTracker::new();
-        let made = channels.clone();
-        let run = move || made.clone().run();
+        let task = channels.clone();
+        let run = move || task.clone().run();
         tasks.spawn(supervise("channel keeper", stop.clone(), Arc::clone(&settings.fatal), run));
-        let made = Arc::clone(&courier);
-        let run = move || Arc::clone(&made).run();
+        let task = Arc::clone(&courier);
+        let run = move || Arc::clone(&task).run();
         tasks.spawn(supervise("courier", stop.clone(), Arc::clone(&settings.fatal), run));
-        let made = Arc::clone(&scanner);
-        let run = move || Arc::clone(&made).run();
+        let task = Arc::clone(&scanner);
+        let run = move || Arc::clone(&task).run();
         tasks.spawn(supervise("timer scanner", stop.clone(), Arc::clone(&settings.fatal), run));
         tasks.spawn(follow_roles(
             Arc::clone(&proposer),
@@ -270,7 +270,7 @@ impl Runtime {
             channels,
             listener,
             shards: Mutex::new(shards),
-            own,
+            system_client,
             courier,
             scanner,
             depths,
@@ -287,22 +287,22 @@ impl RuntimeHandle {
     }
 
     /// Returns a handle for submitting the node's own system operations.
-    pub fn own(&self) -> Own {
-        self.own.clone()
+    pub fn system_client(&self) -> SystemClient {
+        self.system_client.clone()
     }
 
     /// Returns the handler for calls forwarded by other nodes.
     pub fn forward_handler(&self) -> Arc<dyn ForwardHandler> {
-        Arc::new(Forwards { keeper: self.channels.clone(), gateway: self.gateway.clone() })
+        Arc::new(ForwardRouter { tracker: self.channels.clone(), gateway: self.gateway.clone() })
     }
 
-    pub fn figures(&self) -> RuntimeFigures {
-        RuntimeFigures {
-            gateway: self.gateway.figures(),
-            shards: self.shards.lock().figures(),
-            courier: *self.courier.figures.lock(),
-            timers: *self.scanner.figures.lock(),
-            message_depths: self.depths.figures(),
+    pub fn metrics(&self) -> RuntimeMetrics {
+        RuntimeMetrics {
+            gateway: self.gateway.metrics(),
+            shards: self.shards.lock().metrics(),
+            courier: *self.courier.metrics.lock(),
+            timers: *self.scanner.metrics.lock(),
+            message_depths: self.depths.metrics(),
         }
     }
 
@@ -321,7 +321,7 @@ impl RuntimeHandle {
 struct Sinks {
     courier: mpsc::UnboundedSender<courier::Event>,
     scanner: mpsc::UnboundedSender<timers::Event>,
-    own: Own,
+    system_client: SystemClient,
 }
 
 impl ShardSinks for Sinks {
@@ -336,7 +336,7 @@ impl ShardSinks for Sinks {
 
     fn system(&self, op: SystemOp) {
         // If this request is lost, the entity's next failure repeats it.
-        drop(self.own.ask(op));
+        drop(self.system_client.submit(op));
     }
 }
 
@@ -393,7 +393,7 @@ impl<E> Feed<E> {
 
 /// The changes in an applied slice that concern the leader's courier and timer scanner.
 #[derive(Debug, Default)]
-pub struct Moved {
+pub struct SliceChanges {
     pub sent: Vec<Message>,
     pub timers: Vec<TimerKey>,
     /// A quarantine began or ended.
@@ -402,13 +402,13 @@ pub struct Moved {
 
 /// Extracts the changes in an applied slice, and invalidates the cached catalogue and directory if the slice
 /// changed them. It runs before callers get their responses, so no later read sees an older version.
-pub fn moved(slice: &AppliedSlice, leading: bool, worlds: &Worlds) -> Moved {
-    let mut out = Moved::default();
+pub fn slice_changes(slice: &AppliedSlice, leading: bool, worlds: &Worlds) -> SliceChanges {
+    let mut out = SliceChanges::default();
     for entry in &slice.entries {
         let Some(entity) = entry.entity.as_ref().filter(|_| entry.outcome == Outcome::Applied) else {
             continue;
         };
-        if entry.moved && world::is_world(entity.kind()) {
+        if entry.changed && world::is_world(entity.kind()) {
             worlds.require(entry.index);
         }
         if leading {
@@ -432,7 +432,7 @@ struct Listener {
 impl ApplyListener for Listener {
     fn applied(&self, slice: &Arc<AppliedSlice>) {
         let leading = self.proposer.role().leading_term().is_some();
-        let Moved { sent, timers, quarantine } = moved(slice, leading, &self.worlds);
+        let SliceChanges { sent, timers, quarantine } = slice_changes(slice, leading, &self.worlds);
         if !sent.is_empty() {
             self.courier.push(sent.len(), || courier::Event::Sent(sent), courier::Event::Missed);
         }
@@ -441,8 +441,8 @@ impl ApplyListener for Listener {
         }
         if quarantine {
             // The queues are closed only at shutdown.
-            let _closed = self.courier.events.send(courier::Event::QuarantineMoved);
-            let _closed = self.scanner.events.send(timers::Event::QuarantineMoved);
+            let _closed = self.courier.events.send(courier::Event::QuarantineChanged);
+            let _closed = self.scanner.events.send(timers::Event::QuarantineChanged);
         }
         // Having no watchers is not an error.
         let _nobody = self.watchers.send(Arc::clone(slice));
@@ -503,7 +503,7 @@ async fn watch_shards(inboxes: Inboxes, stop: CancellationToken, fatal: Fatal) {
                 *seen = (turns, 0);
             }
             if seen.1 == STUCK_AFTER {
-                fatal(End::Failed(format!("shard {place} made no turn in {STUCK_AFTER} s")));
+                fatal(FatalError::Failed(format!("shard {place} made no turn in {STUCK_AFTER} s")));
             }
             inbox.push(Input::Tick);
         }

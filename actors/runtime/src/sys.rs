@@ -7,7 +7,7 @@
 use crate::{
     call::{refusal, with_detail},
     cell::{AnyCell, CellEnv, CellInput, CellOutput, principal_text},
-    codec::{self, CodecError, What},
+    codec::{self, CodecError, RecordKind},
     work::{SystemWork, Work},
 };
 use okno_domain::entity::{Refusal, RefusalClass};
@@ -57,7 +57,7 @@ pub struct PowerNote {
 impl PowerNote {
     /// Returns the system operation that writes this note, or `None` if it exceeds the maximum commit size.
     pub fn op(&self) -> Option<SystemOp> {
-        codec::encode(What::PowerNote, self).map(|record| SystemOp::Note { record })
+        codec::encode(RecordKind::PowerNote, self).map(|record| SystemOp::Note { record })
     }
 }
 
@@ -65,8 +65,8 @@ impl PowerNote {
 pub const POWER_ENTITY: &str = "sys/power";
 
 /// The system entities that record events in the journal.
-pub const WITH_EVENTS: [&str; 4] = [QUARANTINE_ENTITY, BURY_ENTITY, LEVEL_ENTITY, POWER_ENTITY];
-const BURY_ENTITY: &str = "sys/bury";
+pub const WITH_EVENTS: [&str; 4] = [QUARANTINE_ENTITY, DEAD_LETTER_ENTITY, LEVEL_ENTITY, POWER_ENTITY];
+const DEAD_LETTER_ENTITY: &str = "sys/bury";
 const LEVEL_ENTITY: &str = "sys/level";
 
 const FOUNDING: &str = "sys/founding";
@@ -77,7 +77,7 @@ pub fn entity_of(op: &SystemOp) -> &'static str {
         SystemOp::Found { .. } => FOUNDING,
         SystemOp::Quarantine { .. } | SystemOp::Release { .. } => QUARANTINE_ENTITY,
         SystemOp::PurgeRequests { .. } => "sys/purge",
-        SystemOp::BuryMessage { .. } => BURY_ENTITY,
+        SystemOp::BuryMessage { .. } => DEAD_LETTER_ENTITY,
         SystemOp::Marker => "sys/marker",
         SystemOp::Level { .. } => LEVEL_ENTITY,
         SystemOp::Time => "sys/time",
@@ -87,7 +87,7 @@ pub fn entity_of(op: &SystemOp) -> &'static str {
 
 /// Returns the replicated time of the last marker, or of the founding if there is no marker yet. Returns
 /// `None` if the cluster is not founded.
-pub fn marked_ms(view: &StateView) -> Result<Option<i64>, StorageError> {
+pub fn last_marker_ms(view: &StateView) -> Result<Option<i64>, StorageError> {
     for name in [entity_of(&SystemOp::Marker), FOUNDING] {
         let key = EntityKey::parse(name).expect("names of system entities are well-formed");
         if let Some(last) = view.last_of(&key)? {
@@ -124,22 +124,22 @@ fn event_of(op: &SystemOp) -> Option<Option<Record>> {
             return Some(None);
         }
     };
-    codec::encode(What::SystemEvent, &event).map(Some)
+    codec::encode(RecordKind::SystemEvent, &event).map(Some)
 }
 
 /// A decoded journal event of a system entity.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum OwnEvent {
+pub enum SystemJournalEvent {
     System(SysEvent),
     Power(PowerNote),
 }
 
-impl OwnEvent {
+impl SystemJournalEvent {
     pub fn decode(record: &Record) -> Result<Self, CodecError> {
-        if record.tag.kind == What::PowerNote.number() {
-            codec::decode(What::PowerNote, record).map(Self::Power)
+        if record.tag.kind == RecordKind::PowerNote.number() {
+            codec::decode(RecordKind::PowerNote, record).map(Self::Power)
         } else {
-            codec::decode(What::SystemEvent, record).map(Self::System)
+            codec::decode(RecordKind::SystemEvent, record).map(Self::System)
         }
     }
 }
@@ -206,7 +206,7 @@ impl SysStart {
                 quarantines = Some(known.into_iter().map(|(entity, _)| entity).collect());
             }
         }
-        let (stored, floor_ms) = (view.entity(&key)?, view.mark()?.time_ms);
+        let (stored, floor_ms) = (view.entity(&key)?, view.position()?.time_ms);
         Ok(Self { key, term, stored, floor_ms, quarantines })
     }
 }
@@ -216,14 +216,14 @@ impl SysCell {
         let SysStart { key, term, stored, floor_ms, quarantines } = start;
         let (root, head) = match stored {
             // The founding entity's root, if any, belongs to the cluster layer and is irrelevant here.
-            Some(stored) => (codec::decode(What::SystemRoot, &stored.root)?, stored.head),
+            Some(stored) => (codec::decode(RecordKind::SystemRoot, &stored.root)?, stored.head),
             None => (SysRoot::default(), CommitId::NONE),
         };
         Ok(Self { key, term, root, head, last_ms: floor_ms, seq: 0, quarantines })
     }
 
     /// Returns the refusal for an operation whose precondition does not hold.
-    fn hindrance(&self, op: &SystemOp) -> Option<Refusal> {
+    fn check_op(&self, op: &SystemOp) -> Option<Refusal> {
         match op {
             SystemOp::Release { entity } => {
                 let known = self.quarantines.as_ref()?;
@@ -254,10 +254,10 @@ impl SysCell {
         {
             events.push(event);
             let next = SysRoot { events: self.root.events + 1 };
-            let Record { tag, body } = codec::encode(What::SystemRoot, &next)?;
+            let Record { tag, body } = codec::encode(RecordKind::SystemRoot, &next)?;
             root = Some(Value { tag, body: Body::Inline(body) });
         }
-        let moved = !events.is_empty();
+        let has_events = !events.is_empty();
         let commit = Commit {
             origin: Some(CommitOrigin {
                 principal: principal_text(&work.origin),
@@ -276,7 +276,7 @@ impl SysCell {
             ..Commit::bare(self.key.clone(), id, self.head, time_ms)
         };
         let data = commit.encode_at(env.worlds.level()).ok()?;
-        if moved {
+        if has_events {
             self.root.events += 1;
             self.head = id;
         }
@@ -296,20 +296,20 @@ impl SysCell {
 
     /// Decides one operation. Returns `None` if it does not fit in a commit.
     fn step(&mut self, work: &SystemWork, input: &CellInput, env: &CellEnv) -> Option<CellOutput> {
-        if let Some(refusal) = self.hindrance(&work.op) {
+        if let Some(refusal) = self.check_op(&work.op) {
             if !input.commit_refusal {
                 return Some(CellOutput::Refused {
                     refusal,
                     decided_on: self.seq,
-                    at_once: false,
-                    spoiled: false,
+                    immediate: false,
+                    needs_rebuild: false,
                 });
             }
-            let reply = codec::encode(What::Refusal, &refusal)?;
+            let reply = codec::encode(RecordKind::Refusal, &refusal)?;
             return self.propose(work, None, Some(reply), input.stamp_ms, env);
         }
         let reply = match &work.request {
-            Some(_) => Some(codec::encode(What::SystemReply, &())?),
+            Some(_) => Some(codec::encode(RecordKind::SystemReply, &())?),
             None => None,
         };
         self.propose(work, Some(&work.op), reply, input.stamp_ms, env)
@@ -349,7 +349,7 @@ impl AnyCell for SysCell {
         };
         // Authorisation depends only on the caller's identity, so the refusal can be returned immediately.
         if let Err(refusal) = authorise(work) {
-            return CellOutput::Refused { refusal, decided_on: 0, at_once: true, spoiled: false };
+            return CellOutput::Refused { refusal, decided_on: 0, immediate: true, needs_rebuild: false };
         }
         self.step(work, input, env).unwrap_or_else(|| CellOutput::Failed {
             reason: "a system operation is larger than a commit".into(),

@@ -53,7 +53,7 @@ pub trait TimerReads {
     fn stamp_ms(&self) -> Option<i64>;
     /// Returns the replicated time of the last marker, or of the founding if there is no marker yet. Returns
     /// `None` if the cluster is not founded.
-    fn marked_ms(&self) -> Result<Option<i64>, StorageError>;
+    fn last_marker_ms(&self) -> Result<Option<i64>, StorageError>;
 }
 
 #[derive(Debug)]
@@ -68,7 +68,7 @@ pub enum Event {
     PurgeDone(bool),
     /// A marker commit finished. The flag is true if it was applied.
     MarkerDone(bool),
-    QuarantineMoved,
+    QuarantineChanged,
     /// Notifications of new timers may have been missed, so storage must be rescanned.
     Missed,
     Tick,
@@ -109,7 +109,7 @@ impl Lateness {
 
 /// Metrics of the timer scanner.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct TimerFigures {
+pub struct TimerMetrics {
     pub in_flight: usize,
     pub parked: usize,
     pub fired: u64,
@@ -130,7 +130,7 @@ pub struct Scanner {
     in_flight: BTreeSet<TimerKey>,
     /// The timers that were in flight when a quarantine last began or ended. A "quarantined" response for one
     /// of them may be stale.
-    moved: BTreeSet<TimerKey>,
+    maybe_stale: BTreeSet<TimerKey>,
     /// Timers awaiting a retry, each with the earliest monotonic time for it.
     retries: BTreeMap<TimerKey, u64>,
     parked: BTreeSet<TimerKey>,
@@ -138,13 +138,13 @@ pub struct Scanner {
     more: bool,
     /// The due time of the first timer after the cursor, if known.
     next_due_ms: Option<i64>,
-    time_asked_at: Option<u64>,
-    purge_asked_at: Option<u64>,
+    time_requested_at: Option<u64>,
+    purge_requested_at: Option<u64>,
     purged_ms: Option<i64>,
-    marker_asked_at: Option<u64>,
+    marker_requested_at: Option<u64>,
     /// The cached time of the last marker. An operator may have placed a newer one since.
-    marked_ms: Option<i64>,
-    figures: TimerFigures,
+    last_marker_ms: Option<i64>,
+    metrics: TimerMetrics,
 }
 
 impl Default for Scanner {
@@ -161,29 +161,29 @@ impl Scanner {
             leading: false,
             cursor: None,
             in_flight: BTreeSet::new(),
-            moved: BTreeSet::new(),
+            maybe_stale: BTreeSet::new(),
             retries: BTreeMap::new(),
             parked: BTreeSet::new(),
             more: false,
             next_due_ms: None,
-            time_asked_at: None,
-            purge_asked_at: None,
+            time_requested_at: None,
+            purge_requested_at: None,
             purged_ms: None,
-            marker_asked_at: None,
-            marked_ms: None,
-            figures: TimerFigures::default(),
+            marker_requested_at: None,
+            last_marker_ms: None,
+            metrics: TimerMetrics::default(),
         }
     }
 
-    pub fn figures(&self, reads: &dyn TimerReads) -> TimerFigures {
+    pub fn metrics(&self, reads: &dyn TimerReads) -> TimerMetrics {
         let oldest =
             self.in_flight.first().into_iter().chain(self.retries.keys().next()).map(|key| key.due_ms).min();
         let overdue_ms = oldest.zip(reads.stamp_ms()).map_or(0, |(due, now)| (now - due).max(0));
-        TimerFigures {
+        TimerMetrics {
             in_flight: self.in_flight.len(),
             parked: self.parked.len(),
             overdue_ms,
-            ..self.figures
+            ..self.metrics
         }
     }
 
@@ -196,13 +196,13 @@ impl Scanner {
     ) -> Result<(), StorageError> {
         match event {
             Event::Role(term) => {
-                let figures = self.figures;
+                let metrics = self.metrics;
                 let begun = Self::new(self.marker_every_ms);
-                *self = Self { leading: term.is_some(), more: true, figures, ..begun };
+                *self = Self { leading: term.is_some(), more: true, metrics, ..begun };
             }
             Event::Missed => self.start_over(),
-            Event::QuarantineMoved => {
-                self.moved.clone_from(&self.in_flight);
+            Event::QuarantineChanged => {
+                self.maybe_stale.clone_from(&self.in_flight);
                 if !self.parked.is_empty() {
                     self.start_over();
                 }
@@ -217,20 +217,20 @@ impl Scanner {
                 self.on_fired(key, &answer, now, late_ms);
             }
             Event::TimeDone => {
-                self.figures.time_commits += 1;
-                self.time_asked_at = None;
+                self.metrics.time_commits += 1;
+                self.time_requested_at = None;
             }
             Event::PurgeDone(applied) => {
                 if applied {
-                    self.figures.purges += 1;
+                    self.metrics.purges += 1;
                     self.purged_ms = Some(reads.replicated_ms());
-                    self.purge_asked_at = None;
+                    self.purge_requested_at = None;
                 }
             }
             Event::MarkerDone(applied) => {
                 if applied {
-                    self.figures.markers += 1;
-                    self.marker_asked_at = None;
+                    self.metrics.markers += 1;
+                    self.marker_requested_at = None;
                 }
             }
             Event::Tick => {}
@@ -239,9 +239,9 @@ impl Scanner {
             return Ok(());
         }
         self.retry(now, fx);
-        self.walk(reads, fx)?;
-        self.keep_time(now, reads, fx);
-        self.mark(now, reads, fx)
+        self.scan(reads, fx)?;
+        self.tick_time_and_purge(now, reads, fx);
+        self.place_marker(now, reads, fx)
     }
 
     /// Returns when the next [`Event::Tick`] is due, or `None` if this node does not lead.
@@ -279,17 +279,17 @@ impl Scanner {
         if !self.in_flight.remove(&key) {
             return;
         }
-        let moved = self.moved.remove(&key);
+        let maybe_stale = self.maybe_stale.remove(&key);
         match answer {
             Answer::Done { .. } => {
-                self.figures.fired += 1;
+                self.metrics.fired += 1;
                 if let Some(late_ms) = late_ms {
-                    self.figures.late.count(late_ms);
+                    self.metrics.late.count(late_ms);
                 }
             }
             Answer::Gone => {}
             // The reported quarantine may have ended already.
-            Answer::Quarantined(_) if moved => {
+            Answer::Quarantined(_) if maybe_stale => {
                 self.retries.insert(key, now + RETRY_MS);
             }
             Answer::Quarantined(_) => {
@@ -326,7 +326,7 @@ impl Scanner {
     }
 
     /// Fires the timers that are due by replicated time, up to the in-flight limit.
-    fn walk(&mut self, reads: &dyn TimerReads, fx: &mut Vec<Effect>) -> Result<(), StorageError> {
+    fn scan(&mut self, reads: &dyn TimerReads, fx: &mut Vec<Effect>) -> Result<(), StorageError> {
         let replicated = reads.replicated_ms();
         loop {
             let room = IN_FLIGHT_MAX
@@ -356,37 +356,42 @@ impl Scanner {
     }
 
     /// Requests a time commit or a purge when one is due.
-    fn keep_time(&mut self, now: u64, reads: &dyn TimerReads, fx: &mut Vec<Effect>) {
+    fn tick_time_and_purge(&mut self, now: u64, reads: &dyn TimerReads, fx: &mut Vec<Effect>) {
         let Some(stamp) = reads.stamp_ms() else { return };
         let replicated = reads.replicated_ms();
         let due = self.next_due_ms.is_some_and(|due| replicated < due && due <= stamp);
         let old = stamp.saturating_sub(replicated) >= TIME_EVERY_MS;
-        let asked = self.time_asked_at.is_some_and(|at| now < at + REPEAT_MS);
-        if (due || old) && !asked {
-            self.time_asked_at = Some(now);
+        let requested = self.time_requested_at.is_some_and(|at| now < at + REPEAT_MS);
+        if (due || old) && !requested {
+            self.time_requested_at = Some(now);
             fx.push(Effect::Time);
         }
         let last = self.purged_ms.is_some_and(|at| replicated - at < PURGE_EVERY_MS);
-        let asked = self.purge_asked_at.is_some_and(|at| now < at + REPEAT_RARE_MS);
-        if !last && !asked && replicated > REQUEST_ROWS_MS {
-            self.purge_asked_at = Some(now);
+        let requested = self.purge_requested_at.is_some_and(|at| now < at + REPEAT_RARE_MS);
+        if !last && !requested && replicated > REQUEST_ROWS_MS {
+            self.purge_requested_at = Some(now);
             fx.push(Effect::Purge { before_ms: replicated - REQUEST_ROWS_MS });
         }
     }
 
     /// Places a marker when the last one is old enough. The stored marker time decides, so neither a leader
     /// change nor a restart shifts the schedule.
-    fn mark(&mut self, now: u64, reads: &dyn TimerReads, fx: &mut Vec<Effect>) -> Result<(), StorageError> {
-        if self.marker_asked_at.is_some_and(|at| now < at + REPEAT_RARE_MS) {
+    fn place_marker(
+        &mut self,
+        now: u64,
+        reads: &dyn TimerReads,
+        fx: &mut Vec<Effect>,
+    ) -> Result<(), StorageError> {
+        if self.marker_requested_at.is_some_and(|at| now < at + REPEAT_RARE_MS) {
             return Ok(());
         }
         let replicated = reads.replicated_ms();
         let every = self.marker_every_ms;
         let due = |marked: i64| replicated.saturating_sub(marked) >= every;
-        if self.marked_ms.is_none_or(due) {
-            self.marked_ms = reads.marked_ms()?;
-            if self.marked_ms.is_some_and(due) {
-                self.marker_asked_at = Some(now);
+        if self.last_marker_ms.is_none_or(due) {
+            self.last_marker_ms = reads.last_marker_ms()?;
+            if self.last_marker_ms.is_some_and(due) {
+                self.marker_requested_at = Some(now);
                 fx.push(Effect::Marker);
             }
         }

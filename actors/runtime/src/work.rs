@@ -41,18 +41,18 @@ pub struct SystemWork {
 }
 
 /// How long a node's own system operation may wait before it starts.
-const OWN_MS: u64 = 30_000;
+const INTERNAL_TIMEOUT_MS: u64 = 30_000;
 
 impl SystemWork {
     /// Creates the work for a system operation that a node starts itself. `now_ms` is the runtime's monotonic
     /// clock.
-    pub fn own(op: SystemOp, node: Principal, now_ms: u64) -> Self {
+    pub fn internal(op: SystemOp, node: Principal, now_ms: u64) -> Self {
         Self {
             entity: sys::key_of(&op),
             op,
             origin: Origin { principal: node, workstation: String::new() },
             request: None,
-            expires_ms: now_ms + OWN_MS,
+            expires_ms: now_ms + INTERNAL_TIMEOUT_MS,
         }
     }
 }

@@ -131,15 +131,15 @@ impl Worlds {
 
 fn load(reader: &StateReader) -> Result<World, StorageError> {
     let view = reader.view();
-    let index = view.mark()?.index;
+    let index = view.position()?.index;
     Ok(World {
         index,
-        catalogue: Arc::new(one::<Catalogue>(&view, okno_domain::catalogue::ENTITY_ID)?),
-        directory: Arc::new(one::<Directory>(&view, okno_domain::directory::ENTITY_ID)?),
+        catalogue: Arc::new(load_one::<Catalogue>(&view, okno_domain::catalogue::ENTITY_ID)?),
+        directory: Arc::new(load_one::<Directory>(&view, okno_domain::directory::ENTITY_ID)?),
     })
 }
 
-fn one<E: Registered>(view: &okno_storage::state::StateView, id: &str) -> Result<E, StorageError> {
+fn load_one<E: Registered>(view: &okno_storage::state::StateView, id: &str) -> Result<E, StorageError> {
     let this = EntityRef { kind: E::KIND, id: id.to_owned() };
     let loaded = load_state::<E>(view, &this)?;
     Ok(loaded.map_or_else(|| <E as Entity>::empty(id), |loaded| loaded.state))

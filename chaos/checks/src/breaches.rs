@@ -7,7 +7,7 @@ use crate::invariants::Invariant;
 pub type Breach = (Invariant, String);
 
 /// The maximum number of breaches retained until they are taken. The first ones are the informative ones.
-const KEPT_MAX: usize = 32;
+const BREACHES_MAX: usize = 32;
 
 /// A bounded list of breaches, in the order in which they were found.
 #[derive(Debug, Clone, Default)]
@@ -15,7 +15,7 @@ pub struct Breaches(Vec<Breach>);
 
 impl Breaches {
     pub fn add(&mut self, id: Invariant, text: String) {
-        if self.0.len() < KEPT_MAX {
+        if self.0.len() < BREACHES_MAX {
             self.0.push((id, text));
         }
     }
@@ -37,12 +37,12 @@ mod tests {
     #[test]
     fn the_first_ones_are_kept_and_taken_once() {
         let mut breaches = Breaches::default();
-        for number in 0..KEPT_MAX + 5 {
+        for number in 0..BREACHES_MAX + 5 {
             breaches.add(Invariant::Progress, number.to_string());
         }
         let taken = breaches.take();
-        assert_eq!(taken.len(), KEPT_MAX);
-        assert_eq!((taken[0].1.as_str(), taken[KEPT_MAX - 1].1.as_str()), ("0", "31"));
+        assert_eq!(taken.len(), BREACHES_MAX);
+        assert_eq!((taken[0].1.as_str(), taken[BREACHES_MAX - 1].1.as_str()), ("0", "31"));
         assert_eq!(breaches.take(), []);
     }
 }

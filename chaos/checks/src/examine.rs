@@ -3,7 +3,7 @@
 use crate::{
     breaches::Breach,
     history::{Entity, History, Outcome, Reply, Seen},
-    invariants::{Invariant, Verdict as Held},
+    invariants::{CheckResult as Held, Invariant},
     linear::{self, Model, Timed, Verdict},
     models::{Op, case::CaseModel, queue::QueueModel},
     requests::{self, Effect, Requests},
@@ -23,7 +23,7 @@ pub const CHECKED: [Invariant; 7] = [
 ];
 
 /// The maximum number of breaches reported per invariant. More of the same add no information.
-const TOLD_MAX: usize = 4;
+const REPORTED_MAX: usize = 4;
 
 /// The results of checking a history.
 #[derive(Debug, Clone)]
@@ -50,7 +50,7 @@ impl Examined {
 
 /// Checks a history against all invariants in [`CHECKED`].
 pub fn examine(history: &History) -> Examined {
-    let requests = requests::sort_out(history);
+    let requests = requests::group(history);
     let mut breaches: Vec<Breach> =
         requests.contradictions.iter().map(|text| (Invariant::OnceARequest, text.clone())).collect();
     let compared = survive::compare(history, &requests, &mut breaches);
@@ -66,14 +66,14 @@ pub fn examine(history: &History) -> Examined {
             match id {
                 Invariant::Acknowledged => format!("{} facts", compared.acknowledged),
                 Invariant::Linearizable => format!("{entities} entities"),
-                Invariant::OnceARequest => format!("{} requests asked again", requests.asked_again),
+                Invariant::OnceARequest => format!("{} requests asked again", requests.retried),
                 Invariant::UnknownResolves => format!("{} told later", requests.resolved),
                 Invariant::MessagesOnce => format!("{} links", compared.links),
                 _ => format!("{} stores", history.finals.len()),
             }
         } else {
-            let more = broken.len().saturating_sub(TOLD_MAX);
-            let mut text = broken[..broken.len().min(TOLD_MAX)].join("\n");
+            let more = broken.len().saturating_sub(REPORTED_MAX);
+            let mut text = broken[..broken.len().min(REPORTED_MAX)].join("\n");
             if more > 0 {
                 text.push_str(&format!("\n… and {more} more"));
             }

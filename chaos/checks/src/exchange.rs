@@ -8,7 +8,7 @@
 mod clocks;
 mod nested;
 
-pub use clocks::Why;
+pub use clocks::LapseReason;
 
 use crate::{
     breaches::{Breach, Breaches},
@@ -22,7 +22,7 @@ pub type Digest = [u8; 32];
 
 /// The state of a message in a channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Stand {
+pub enum MsgStatus {
     Ready,
     Delayed,
     Out {
@@ -45,7 +45,7 @@ pub struct Message {
     pub expires_ms: Option<i64>,
     /// The nested requests to other channels made for this message.
     pub subs: Vec<Sub>,
-    pub stand: Stand,
+    pub stand: MsgStatus,
 }
 
 /// A nested request, made to another channel on behalf of a message.
@@ -60,7 +60,7 @@ pub struct Sub {
 
 /// A nested request as a connector submits it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wanted {
+pub struct SubSpec {
     pub channel: String,
     pub body: Digest,
     /// The expiry time, or `None` if the connector gave none.
@@ -82,7 +82,7 @@ pub enum Move {
 
 /// The state of a case's outbound request.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Asked {
+pub enum RequestStatus {
     Planned,
     Sent,
     /// The request has ended with this outcome.
@@ -90,7 +90,7 @@ pub enum Asked {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Happened {
+pub enum ChannelFact {
     Moved {
         channel: String,
         message: Message,
@@ -122,7 +122,7 @@ pub enum Happened {
     /// The current state of a case's outbound request.
     Request {
         id: String,
-        state: Asked,
+        state: RequestStatus,
         answer: Option<Digest>,
         /// The bodies received in failed attempts, and those of nested requests.
         others: Vec<Digest>,
@@ -141,17 +141,17 @@ pub enum Happened {
 pub struct Verdict {
     pub id: String,
     pub token: Token,
-    pub said: Said,
+    pub reported: Reported,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Said {
+pub enum Reported {
     Complete(Option<Digest>),
     Reject(Option<Digest>),
     /// The attempt failed, possibly with a body that was received anyway.
     Fail(Option<Digest>),
     Progress,
-    Ask(Vec<Wanted>),
+    Ask(Vec<SubSpec>),
 }
 
 /// The command that caused a commit.
@@ -169,19 +169,19 @@ pub enum Cause {
 
 /// The channel state in one node's store at the end of a run.
 #[derive(Debug, Clone, Default)]
-pub struct Held {
+pub struct FinalChannels {
     pub node: u64,
     /// The messages, each with its channel's code.
     pub messages: Vec<(String, Message)>,
     /// The states of cases' requests, by message id.
-    pub requests: Vec<(String, Asked)>,
+    pub requests: Vec<(String, RequestStatus)>,
     /// The stored bodies: a description, the expected digest, and the digest read back (`None` if missing).
     pub bodies: Vec<(String, Digest, Option<Digest>)>,
 }
 
 /// Counts of the events that were checked, for reports.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Facts {
+pub struct Counts {
     pub asked: u64,
     pub answered: u64,
     pub handed: u64,
@@ -208,7 +208,7 @@ pub struct Facts {
     pub overdue_anew: u64,
 }
 
-impl Facts {
+impl Counts {
     pub fn add(&mut self, other: &Self) {
         self.asked += other.asked;
         self.answered += other.answered;
@@ -259,7 +259,7 @@ struct Left {
 
 #[derive(Debug)]
 struct Request {
-    state: Asked,
+    state: RequestStatus,
 }
 
 /// The checker for all channels of a run.
@@ -277,12 +277,12 @@ pub struct Exchange {
     /// The message id and token of each delivery that was dispatched.
     handed: BTreeSet<(String, Token)>,
     clocks: clocks::Clocks,
-    facts: Facts,
+    facts: Counts,
     breaches: Breaches,
 }
 
 impl Exchange {
-    pub fn facts(&self) -> Facts {
+    pub fn facts(&self) -> Counts {
         self.facts
     }
 
@@ -292,25 +292,27 @@ impl Exchange {
     }
 
     /// Checks the events of one commit, which was decided at `time_ms`.
-    pub fn committed(&mut self, time_ms: i64, cause: &Cause, all: Vec<Happened>) {
+    pub fn committed(&mut self, time_ms: i64, cause: &Cause, all: Vec<ChannelFact>) {
         for what in all {
             match what {
-                Happened::Moved { channel, message, what } => {
+                ChannelFact::Moved { channel, message, what } => {
                     self.moved(time_ms, &channel, message, what, cause);
                 }
-                Happened::Redriven { channel, message } => self.redriven(&channel, message),
-                Happened::Ended { channel, id, outcome, body } => {
+                ChannelFact::Redriven { channel, message } => self.redriven(&channel, message),
+                ChannelFact::Ended { channel, id, outcome, body } => {
                     self.ended(time_ms, &channel, id, outcome, body, cause);
                 }
-                Happened::Letter { channel, number, outside_id, body } => {
+                ChannelFact::Letter { channel, number, outside_id, body } => {
                     self.letter(&channel, number, outside_id, body, cause);
                 }
-                Happened::LettersForgotten { channel, numbers } => {
+                ChannelFact::LettersForgotten { channel, numbers } => {
                     let known = &mut self.channels.entry(channel).or_default().letters;
                     known.retain(|_, (number, _)| !numbers.contains(number));
                 }
-                Happened::Request { id, state, answer, others } => self.request(id, state, answer, &others),
-                Happened::CaseLetter { case, channel, number, body } => {
+                ChannelFact::Request { id, state, answer, others } => {
+                    self.request(id, state, answer, &others)
+                }
+                ChannelFact::CaseLetter { case, channel, number, body } => {
                     let known = self.channels.get(&channel).and_then(|own| own.bodies.get(&number)).copied();
                     if known != Some(body) || !self.case_letters.insert((channel.clone(), number)) {
                         let text = format!("case {case} takes letter {number} of {channel} again or another");
@@ -323,18 +325,18 @@ impl Exchange {
 
     /// Returns this commit's verdicts from the message's holder, or an error if someone else takes the
     /// message away. If a call has several verdicts on the message, any of them may have counted.
-    fn allowed(&self, stand: Option<&Stand>, id: &str, cause: &Cause) -> Result<Vec<Said>, String> {
-        let Some(Stand::Out { token, connector }) = stand else { return Ok(Vec::new()) };
+    fn allowed(&self, status: Option<&MsgStatus>, id: &str, cause: &Cause) -> Result<Vec<Reported>, String> {
+        let Some(MsgStatus::Out { token, connector }) = status else { return Ok(Vec::new()) };
         match cause {
             Cause::Exchange { connector: by, verdicts } => {
                 let own = verdicts.iter().filter(|verdict| verdict.id == id);
-                let said: Vec<Said> = own
+                let reported: Vec<Reported> = own
                     .clone()
                     .filter(|verdict| verdict.token == *token)
-                    .map(|verdict| verdict.said.clone())
+                    .map(|verdict| verdict.reported.clone())
                     .collect();
-                if by == connector && !said.is_empty() {
-                    return Ok(said);
+                if by == connector && !reported.is_empty() {
+                    return Ok(reported);
                 }
                 let own: Vec<_> = own.collect();
                 Err(format!("{by} says {own:?} of {id}, which {connector} holds with {token:?}"))
@@ -351,10 +353,10 @@ impl Exchange {
     }
 
     /// Checks that a delivery times out only on the deciding leader's clock, not on an earlier leader's.
-    fn ended_by_own_clock(&mut self, stand: Option<&Stand>, id: &str, cause: &Cause) {
-        if let (Some(Stand::Out { token, .. }), Cause::Lapse { term, deliveries }) = (stand, cause)
+    fn ended_by_own_clock(&mut self, status: Option<&MsgStatus>, id: &str, cause: &Cause) {
+        if let (Some(MsgStatus::Out { token, .. }), Cause::Lapse { term, deliveries }) = (status, cause)
             && deliveries.iter().any(|(own, of)| own == id && of == token)
-            && !self.clocks.said(*term, id, *token)
+            && !self.clocks.declared(*term, id, *token)
         {
             let text = format!("{id} with {token:?} lapses in term {term}, whose leader did not say so");
             self.breaches.add(Invariant::LeaseKept, text);
@@ -370,7 +372,7 @@ impl Exchange {
             if before.is_some() || gone {
                 self.breaches.add(Invariant::AnsweredOnce, format!("{channel} takes {id} again"));
             }
-            self.taken_within(channel, &message);
+            self.check_accepted(channel, &message);
         } else {
             match &before {
                 None => {
@@ -381,7 +383,7 @@ impl Exchange {
                     let same = before.sequence == message.sequence
                         && before.body == message.body
                         && (before.depth, before.expires_ms) == (message.depth, message.expires_ms);
-                    if !same || !follows(&before.stand, what, &message.stand) {
+                    if !same || !is_allowed(&before.stand, what, &message.stand) {
                         let text = format!("{what:?} took {before:?} to {message:?}");
                         self.breaches.add(Invariant::AnsweredOnce, text);
                     }
@@ -391,17 +393,17 @@ impl Exchange {
         let leaves =
             matches!(what, Move::Failed | Move::Unheard | Move::Buried | Move::Asked | Move::Progressed);
         self.ended_by_own_clock(before.as_ref().map(|own| &own.stand), &id, cause);
-        let said = self.allowed(before.as_ref().map(|m| &m.stand), &id, cause);
-        if leaves && let Err(text) = &said {
+        let reported = self.allowed(before.as_ref().map(|m| &m.stand), &id, cause);
+        if leaves && let Err(text) = &reported {
             self.breaches.add(Invariant::TokenNewest, text.clone());
         }
-        if let (Move::Failed | Move::Buried, Ok(said)) = (what, &said) {
-            self.receives(&id, said);
+        if let (Move::Failed | Move::Buried, Ok(reported)) = (what, &reported) {
+            self.receives(&id, reported);
         }
         if let Some(before) = &before {
-            self.others_of(time_ms, channel, (before, &message), what, &said.unwrap_or_default());
+            self.check_nested(time_ms, channel, (before, &message), what, &reported.unwrap_or_default());
         }
-        if let (Move::HandedOut, Stand::Out { token, connector }) = (what, &message.stand) {
+        if let (Move::HandedOut, MsgStatus::Out { token, connector }) = (what, &message.stand) {
             self.facts.handed += 1;
             let by = matches!(cause, Cause::Exchange { connector: by, .. } if by == connector);
             if *token <= newest || !by {
@@ -421,7 +423,7 @@ impl Exchange {
             self.settle(before.as_ref(), &id);
         }
         let own = self.channels.entry(channel.to_owned()).or_default();
-        if let Stand::Out { token, .. } = &message.stand {
+        if let MsgStatus::Out { token, .. } = &message.stand {
             own.newest = own.newest.max(*token);
         }
         own.messages.insert(id, message);
@@ -429,7 +431,7 @@ impl Exchange {
 
     /// Records the end of a delivery, which must happen only once.
     fn settle(&mut self, before: Option<&Message>, id: &str) {
-        let Some(Stand::Out { token, .. }) = before.map(|message| &message.stand) else { return };
+        let Some(MsgStatus::Out { token, .. }) = before.map(|message| &message.stand) else { return };
         if !self.settled.insert((id.to_owned(), *token)) {
             self.breaches.add(Invariant::TokenNewest, format!("the delivery {token:?} of {id} ended twice"));
         }
@@ -440,11 +442,11 @@ impl Exchange {
         let own = self.channels.entry(channel.to_owned()).or_default();
         let before = own.messages.insert(id.clone(), message.clone());
         let fine = before.as_ref().is_some_and(|before| {
-            before.stand == Stand::Dead
+            before.stand == MsgStatus::Dead
                 && before.sequence < message.sequence
                 && before.body == message.body
                 && before.subs == message.subs
-                && message.stand == Stand::Ready
+                && message.stand == MsgStatus::Ready
         });
         if !fine {
             let text = format!("{id} is tried again as {message:?} and was {before:?}");
@@ -468,10 +470,10 @@ impl Exchange {
             self.leaves(time_ms, before, &outcome);
         }
         self.ended_by_own_clock(before.as_ref().map(|own| &own.stand), &id, cause);
-        let said = self.allowed(before.as_ref().map(|message| &message.stand), &id, cause);
+        let reported = self.allowed(before.as_ref().map(|message| &message.stand), &id, cause);
         // The last attempt of a withdrawn or expired message may have failed and still received a body.
-        if let ("withdrawn" | "expired", Ok(said)) = (outcome.as_str(), &said) {
-            self.receives(&id, said);
+        if let ("withdrawn" | "expired", Ok(reported)) = (outcome.as_str(), &reported) {
+            self.receives(&id, reported);
         }
         let others = before.as_ref().map(|before| self.others(before)).unwrap_or_default();
         let left = Left { outcome: outcome.clone(), body, others };
@@ -482,23 +484,23 @@ impl Exchange {
                 format!("{channel} ends {id} as {outcome}; it was {before:?}, and ended {again:?} before");
             self.breaches.add(Invariant::AnsweredOnce, text);
         }
-        let said = match said {
-            Ok(said) => said,
+        let reported = match reported {
+            Ok(reported) => reported,
             Err(text) => return self.breaches.add(Invariant::TokenNewest, text),
         };
         // Only the holder may answer a message, and the answer must match its verdict.
-        let answers = |one: &Said| match (outcome.as_str(), one) {
-            ("answered", Said::Complete(sent)) | ("rejected", Said::Reject(sent)) => Some(*sent),
+        let answers = |one: &Reported| match (outcome.as_str(), one) {
+            ("answered", Reported::Complete(sent)) | ("rejected", Reported::Reject(sent)) => Some(*sent),
             _ => None,
         };
-        let sent: Vec<_> = said.iter().filter_map(answers).collect();
+        let sent: Vec<_> = reported.iter().filter_map(answers).collect();
         let as_said = !matches!(outcome.as_str(), "answered" | "rejected") || !sent.is_empty();
         if as_said && !sent.is_empty() && !sent.contains(&body) {
             self.breaches.add(Invariant::BodiesKept, format!("the answer to {id} is not kept as it came"));
         }
         if !as_said {
             self.breaches
-                .add(Invariant::TokenNewest, format!("{id} is {outcome}, and was said to be {said:?}"));
+                .add(Invariant::TokenNewest, format!("{id} is {outcome}, and was said to be {reported:?}"));
         }
         self.settle(before.as_ref(), &id);
     }
@@ -534,14 +536,14 @@ impl Exchange {
         }
     }
 
-    fn request(&mut self, id: String, state: Asked, answer: Option<Digest>, others: &[Digest]) {
+    fn request(&mut self, id: String, state: RequestStatus, answer: Option<Digest>, others: &[Digest]) {
         let before = self.requests.get(&id).map(|request| request.state.clone());
         let fine = match (&before, &state) {
-            (None, Asked::Planned | Asked::Sent)
-            | (Some(Asked::Planned), Asked::Sent | Asked::Planned)
-            | (Some(Asked::Sent), Asked::Sent | Asked::Closed(_)) => true,
+            (None, RequestStatus::Planned | RequestStatus::Sent)
+            | (Some(RequestStatus::Planned), RequestStatus::Sent | RequestStatus::Planned)
+            | (Some(RequestStatus::Sent), RequestStatus::Sent | RequestStatus::Closed(_)) => true,
             // A planned request can only be closed by being withdrawn before its turn.
-            (Some(Asked::Planned), Asked::Closed(outcome)) => outcome == "withdrawn",
+            (Some(RequestStatus::Planned), RequestStatus::Closed(outcome)) => outcome == "withdrawn",
             _ => false,
         };
         if !fine {
@@ -551,7 +553,7 @@ impl Exchange {
         if before.is_none() {
             self.facts.asked += 1;
         }
-        if let (Some(Asked::Sent), Asked::Closed(outcome)) = (&before, &state) {
+        if let (Some(RequestStatus::Sent), RequestStatus::Closed(outcome)) = (&before, &state) {
             let ended = self.channels.values().find_map(|channel| channel.ended.get(&id));
             // A request that the channel refused has no record there.
             let same = match ended {
@@ -574,27 +576,27 @@ impl Exchange {
     }
 
     /// Checks the response to a connector's verdict. An empty `reason` means that the verdict counted.
-    pub fn told(&mut self, verdict: &Verdict, reason: &str) {
+    pub fn check_response(&mut self, verdict: &Verdict, reason: &str) {
         let (id, token) = (&verdict.id, verdict.token);
         if !reason.is_empty() {
-            self.told_impossible(verdict, reason);
+            self.check_impossible(verdict, reason);
             self.facts.old_tokens += u64::from(reason == "DELIVERY_LOST");
             return;
         }
-        let counted = match verdict.said {
-            Said::Progress => self.handed.contains(&(id.clone(), token)),
-            Said::Complete(_) | Said::Reject(_) | Said::Fail(_) | Said::Ask(_) => {
+        let counted = match verdict.reported {
+            Reported::Progress => self.handed.contains(&(id.clone(), token)),
+            Reported::Complete(_) | Reported::Reject(_) | Reported::Fail(_) | Reported::Ask(_) => {
                 self.settled.contains(&(id.clone(), token))
             }
         };
         if !counted {
-            let text = format!("{:?} of {id} with {token:?} was told to count", verdict.said);
+            let text = format!("{:?} of {id} with {token:?} was told to count", verdict.reported);
             self.breaches.add(Invariant::TokenNewest, text);
         }
     }
 
     /// Checks that a delivery which a connector received was committed.
-    pub fn told_handed(&mut self, id: &str, token: Token) {
+    pub fn check_dispatch(&mut self, id: &str, token: Token) {
         if !self.handed.contains(&(id.to_owned(), token)) {
             let text = format!("{id} was handed out with {token:?}, which no commit says");
             self.breaches.add(Invariant::TokenNewest, text);
@@ -602,7 +604,7 @@ impl Exchange {
     }
 
     /// Checks the number that a connector was given for an inbound message.
-    pub fn told_letter(&mut self, channel: &str, outside_id: &str, number: u64, again: bool) {
+    pub fn check_inbound(&mut self, channel: &str, outside_id: &str, number: u64, again: bool) {
         self.facts.letters_again += u64::from(again);
         let own = self.channels.get(channel);
         // The inbound message may have been forgotten since the response was sent.
@@ -614,7 +616,7 @@ impl Exchange {
     }
 
     /// Compares a node's store with the checker's state, once the run has quiesced.
-    pub fn held(&mut self, held: &Held) {
+    pub fn held(&mut self, held: &FinalChannels) {
         let node = held.node;
         let mut broken = Vec::new();
         let found: BTreeMap<_, _> =
@@ -631,7 +633,7 @@ impl Exchange {
         }
         for (id, state) in &held.requests {
             match (state, self.requests.get(id).map(|request| &request.state)) {
-                (Asked::Sent, _) => {
+                (RequestStatus::Sent, _) => {
                     let text = format!("node {node}: request {id} was never answered");
                     broken.push((Invariant::AnsweredOnce, text));
                 }
@@ -659,8 +661,8 @@ impl Exchange {
 }
 
 /// Returns true if the event `what` may take a message from `before` to `after`.
-fn follows(before: &Stand, what: Move, after: &Stand) -> bool {
-    use Stand::{Asking, Dead, Delayed, Out, Ready};
+fn is_allowed(before: &MsgStatus, what: Move, after: &MsgStatus) -> bool {
+    use MsgStatus::{Asking, Dead, Delayed, Out, Ready};
     match (what, before, after) {
         (Move::HandedOut, Ready | Delayed, Out { .. })
         | (Move::Failed, Out { .. }, Delayed)

@@ -32,7 +32,7 @@ pub struct Rules {
 
 /// The state of a ticket.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Stand {
+pub enum TicketStatus {
     Waiting,
     Called(String),
     InService(String),
@@ -52,7 +52,7 @@ pub struct Ticket {
     pub bound: String,
     pub at_head: bool,
     pub revision: u32,
-    pub stand: Stand,
+    pub stand: TicketStatus,
     /// The external system that registered the ticket and its name there, if any.
     pub outside: Option<outside::Outside>,
 }
@@ -95,7 +95,7 @@ pub struct Window {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum SlotStand {
+pub enum SlotStatus {
     Booked,
     Cancelled,
     Came(TicketName),
@@ -108,11 +108,11 @@ pub struct Slot {
     pub booking: String,
     pub service: String,
     pub slot_ms: i64,
-    pub stand: SlotStand,
+    pub stand: SlotStatus,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Happened {
+pub enum QueueFact {
     Moved {
         ticket: Ticket,
         what: Move,
@@ -129,7 +129,7 @@ pub enum Happened {
 
 /// The queue state in one node's store at the end of a run.
 #[derive(Debug, Clone, Default)]
-pub struct Held {
+pub struct FinalQueue {
     pub node: u64,
     pub tickets: Vec<Ticket>,
     /// The waiting tickets of the queue's current day, in call order.
@@ -140,7 +140,7 @@ pub struct Held {
 
 /// Counts of the events that were checked, for reports.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Facts {
+pub struct Counts {
     pub taken: u64,
     pub called: u64,
     pub served: u64,
@@ -148,15 +148,15 @@ pub struct Facts {
     pub to_head: u64,
     pub unattended: u64,
     pub slots: u64,
-    pub told: u64,
+    pub reported: u64,
     /// The events accepted from external systems, followed by those sent to them.
     pub outside: u64,
-    pub told_outside: u64,
+    pub sent_outside: u64,
     /// The events refused because their sender may not act for the external system.
     pub foreign: u64,
 }
 
-impl Facts {
+impl Counts {
     pub fn add(&mut self, other: &Self) {
         self.taken += other.taken;
         self.called += other.called;
@@ -165,9 +165,9 @@ impl Facts {
         self.to_head += other.to_head;
         self.unattended += other.unattended;
         self.slots += other.slots;
-        self.told += other.told;
+        self.reported += other.reported;
         self.outside += other.outside;
-        self.told_outside += other.told_outside;
+        self.sent_outside += other.sent_outside;
         self.foreign += other.foreign;
     }
 }
@@ -184,8 +184,8 @@ pub struct Hall {
     recovered: bool,
     windows: BTreeMap<String, Window>,
     slots: BTreeMap<String, Slot>,
-    outside: outside::Book,
-    facts: Facts,
+    outside: outside::Records,
+    facts: Counts,
     breaches: Breaches,
 }
 
@@ -194,7 +194,7 @@ impl Hall {
         Self { rules, ..Self::default() }
     }
 
-    pub fn facts(&self) -> Facts {
+    pub fn facts(&self) -> Counts {
         self.facts
     }
 
@@ -209,17 +209,17 @@ impl Hall {
     }
 
     /// Checks an event that was committed at replicated time `time_ms`.
-    pub fn happened(&mut self, time_ms: i64, what: Happened) {
+    pub fn happened(&mut self, time_ms: i64, what: QueueFact) {
         match what {
-            Happened::Moved { ticket, what, by_number } => self.moved(time_ms, ticket, what, by_number),
-            Happened::Swept(names) => {
+            QueueFact::Moved { ticket, what, by_number } => self.moved(time_ms, ticket, what, by_number),
+            QueueFact::Swept(names) => {
                 for name in names {
                     self.swept(&name);
                 }
             }
-            Happened::Window(window) => self.window(window),
-            Happened::Slot(slot) => self.slot(slot),
-            Happened::SlotsForgotten(names) => {
+            QueueFact::Window(window) => self.window(window),
+            QueueFact::Slot(slot) => self.slot(slot),
+            QueueFact::SlotsForgotten(names) => {
                 for name in names {
                     self.slots.remove(&name);
                 }
@@ -230,7 +230,7 @@ impl Hall {
     fn swept(&mut self, name: &TicketName) {
         match self.tickets.remove(name) {
             Some(ticket) => {
-                if ticket.stand != Stand::Ended {
+                if ticket.stand != TicketStatus::Ended {
                     let text = format!("{} left as {:?}, without a final state", show(name), ticket.stand);
                     self.breaches.add(Invariant::TicketKept, text);
                 }
@@ -260,14 +260,14 @@ impl Hall {
             );
             self.breaches.add(Invariant::TicketKept, text);
         }
-        if !follows(&before.stand, what, &ticket.stand) {
+        if !is_allowed(&before.stand, what, &ticket.stand) {
             let text = format!("{what:?} took {} from {:?} to {:?}", show(&name), before.stand, ticket.stand);
             self.breaches.add(Invariant::TicketOnce, text);
         }
         match (what, &before.stand) {
             (Move::Called, _) => self.called(&before, &ticket, by_number),
             (Move::Finished, _) => self.facts.served += 1,
-            (Move::CameBack, Stand::PutOff { until_ms }) => {
+            (Move::CameBack, TicketStatus::PutOff { until_ms }) => {
                 self.facts.came_back += 1;
                 if time_ms < *until_ms {
                     let early = until_ms - time_ms;
@@ -275,7 +275,7 @@ impl Hall {
                         .add(Invariant::DeferredBack, format!("{} came back {early} ms early", show(&name)));
                 }
             }
-            (Move::ReturnedToHead, Stand::Called(window)) => {
+            (Move::ReturnedToHead, TicketStatus::Called(window)) => {
                 self.goes_to_head(time_ms, &ticket, &window.clone());
             }
             _ => {}
@@ -307,7 +307,7 @@ impl Hall {
                 format!("{} follows {letter}{:03}", show(&name), expected - 1),
             );
         }
-        if ticket.stand != Stand::Waiting || ticket.revision != 1 {
+        if ticket.stand != TicketStatus::Waiting || ticket.revision != 1 {
             let text = format!("{} begins as {:?}, {}", show(&name), ticket.stand, ticket.revision);
             self.breaches.add(Invariant::TicketKept, text);
         }
@@ -317,12 +317,12 @@ impl Hall {
     /// Checks a call to a window: the window must be free and attended, and nobody may be skipped unfairly.
     fn called(&mut self, before: &Ticket, after: &Ticket, by_number: bool) {
         self.facts.called += 1;
-        let Stand::Called(window) = &after.stand else { return };
+        let TicketStatus::Called(window) = &after.stand else { return };
         let name = &after.name;
         let others = || self.tickets.values().filter(|other| other.name.day == name.day);
         let held = others().find(|other| {
             other.name != *name
-                && matches!(&other.stand, Stand::Called(at) | Stand::InService(at) if at == window)
+                && matches!(&other.stand, TicketStatus::Called(at) | TicketStatus::InService(at) if at == window)
         });
         let mut broken = Vec::new();
         if let Some(held) = held {
@@ -342,7 +342,7 @@ impl Hall {
             // unstaffed. The checker allows both.
             let could_be = |other: &&Ticket| {
                 other.name != *name
-                    && other.stand == Stand::Waiting
+                    && other.stand == TicketStatus::Waiting
                     && (other.bound == *window || other.bound.is_empty() && serves(other.group))
             };
             for passed in others().filter(could_be) {
@@ -397,16 +397,16 @@ impl Hall {
     fn slot(&mut self, slot: Slot) {
         let known = self.slots.get(&slot.booking).map(|known| known.stand.clone());
         let fine = match (&known, &slot.stand) {
-            (None, SlotStand::Booked) => {
+            (None, SlotStatus::Booked) => {
                 self.facts.slots += 1;
                 let taken = self.slots.values().find(|other| {
-                    other.stand != SlotStand::Cancelled
+                    other.stand != SlotStatus::Cancelled
                         && (other.slot_ms, &other.service) == (slot.slot_ms, &slot.service)
                 });
                 taken.is_none()
             }
-            (Some(SlotStand::Booked), SlotStand::Cancelled | SlotStand::Lapsed) => true,
-            (Some(SlotStand::Booked | SlotStand::Lapsed), SlotStand::Came(ticket)) => {
+            (Some(SlotStatus::Booked), SlotStatus::Cancelled | SlotStatus::Lapsed) => true,
+            (Some(SlotStatus::Booked | SlotStatus::Lapsed), SlotStatus::Came(ticket)) => {
                 self.tickets.contains_key(ticket)
             }
             _ => false,
@@ -422,8 +422,8 @@ impl Hall {
     }
 
     /// Checks that a ticket revision which a caller received was committed.
-    pub fn told(&mut self, name: &TicketName, revision: u32) {
-        self.facts.told += 1;
+    pub fn reported(&mut self, name: &TicketName, revision: u32) {
+        self.facts.reported += 1;
         let known = self.tickets.get(name).map(|ticket| ticket.revision);
         let known = known.or_else(|| self.archived.get(name).copied());
         if known.is_none_or(|known| known < revision) {
@@ -445,7 +445,7 @@ impl Hall {
 
     /// Compares a node's store with the checker's state, once the run has quiesced at replicated time
     /// `time_ms`.
-    pub fn held(&mut self, held: &Held, time_ms: i64) {
+    pub fn held(&mut self, held: &FinalQueue, time_ms: i64) {
         let node = held.node;
         let mut broken = Vec::new();
         let found: BTreeMap<_, _> = held.tickets.iter().map(|ticket| (&ticket.name, ticket)).collect();
@@ -455,7 +455,7 @@ impl Hall {
                     format!("node {node}: {} should be {own:?} and is {:?}", show(name), found.get(name));
                 broken.push((Invariant::TicketKept, text));
             }
-            if let Stand::PutOff { until_ms } = own.stand
+            if let TicketStatus::PutOff { until_ms } = own.stand
                 && until_ms + SLACK_MS <= time_ms
             {
                 let text =
@@ -469,7 +469,7 @@ impl Hall {
         let waiting: BTreeSet<_> = self
             .tickets
             .values()
-            .filter(|ticket| ticket.stand == Stand::Waiting && ticket.name.day == held.day)
+            .filter(|ticket| ticket.stand == TicketStatus::Waiting && ticket.name.day == held.day)
             .map(|ticket| &ticket.name)
             .collect();
         if held.order.len() != waiting.len() || !held.order.iter().all(|name| waiting.contains(name)) {
@@ -500,8 +500,8 @@ fn show(name: &TicketName) -> String {
 }
 
 /// Returns true if the event `what` may take a ticket from `before` to `after`.
-fn follows(before: &Stand, what: Move, after: &Stand) -> bool {
-    use Stand::{Called, Ended, InService, PutOff, Waiting};
+fn is_allowed(before: &TicketStatus, what: Move, after: &TicketStatus) -> bool {
+    use TicketStatus::{Called, Ended, InService, PutOff, Waiting};
     match (what, before, after) {
         (Move::Called, Waiting | PutOff { .. }, Called(_))
         | (Move::PutOff, Called(_), PutOff { .. })

@@ -477,12 +477,12 @@ pub struct WindowSeen {
     pub number: String,
     /// The day to which the window's state applies.
     pub day: Day,
-    pub stand: WindowStand,
+    pub stand: WindowStatus,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum WindowStand {
+pub enum WindowStatus {
     Open,
     Closed,
     /// The window is on a break, which ends by itself or with the window's next call.

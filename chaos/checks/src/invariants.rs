@@ -76,7 +76,7 @@ catalogue! {
 
 /// The result of checking one invariant in one run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Verdict {
+pub struct CheckResult {
     pub id: Invariant,
     pub held: bool,
     /// A summary of what was checked, or a description of the violation.

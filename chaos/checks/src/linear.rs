@@ -38,7 +38,7 @@ pub trait Model {
 
     /// Returns true if two unfinished operations are interchangeable, so that placing either one allows the
     /// same continuations.
-    fn alike(&self, one: &Self::Op, other: &Self::Op) -> bool {
+    fn equivalent(&self, one: &Self::Op, other: &Self::Op) -> bool {
         one == other
     }
 
@@ -140,12 +140,12 @@ struct Frame<S> {
 
 /// The set of visited configurations, stored as 128-bit fingerprints because states can be large. A collision
 /// is less likely than a CPU fault, and could only hide a valid order, never invent one.
-struct Entered {
+struct Visited {
     hashers: [RandomState; 2],
     seen: HashSet<u128, RandomState>,
 }
 
-impl Entered {
+impl Visited {
     fn new() -> Self {
         Self {
             hashers: [RandomState::with_seeds(1, 2, 3, 4), RandomState::with_seeds(5, 6, 7, 8)],
@@ -174,7 +174,7 @@ fn search<M: Model>(
     let ended = |place: usize| operations[place].ended.filter(|end| *end <= until);
     let mut left = order.iter().filter(|place| ended(**place).is_some()).count();
     let mut placed = Bits::new(operations.len());
-    let mut entered = Entered::new();
+    let mut visited = Visited::new();
     let mut stack: Vec<Frame<M::State>> = Vec::new();
     let mut configurations = 0;
     let (mut furthest, mut least_left) = (Vec::new(), usize::MAX);
@@ -208,7 +208,7 @@ fn search<M: Model>(
         let Some(frame) = stack.last_mut() else { return Found::None { furthest } };
         if let Some((place, next)) = frame.ready.pop() {
             placed.set(place);
-            let new = entered.enter(&(&placed, &next));
+            let new = visited.enter(&(&placed, &next));
             placed.clear(place);
             if new {
                 enter = Some((Some(place), next));
@@ -260,8 +260,9 @@ fn open<M: Model>(
             // This read does not fit the current state, so it must wait for another.
             continue;
         }
-        let alike = |other: &usize| ended(*other).is_none() && model.alike(&operations[*other].op, &timed.op);
-        if end.is_some() || !candidates.iter().any(alike) {
+        let equivalent =
+            |other: &usize| ended(*other).is_none() && model.equivalent(&operations[*other].op, &timed.op);
+        if end.is_some() || !candidates.iter().any(equivalent) {
             candidates.push(place);
         }
     }

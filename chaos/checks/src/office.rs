@@ -14,15 +14,15 @@ use std::collections::{BTreeMap, BTreeSet};
 mod tests;
 
 /// The maximum time from a link failure to the office's next response, in milliseconds.
-pub const GOES_ON_MS: u64 = 3_000;
+pub const FAILOVER_MS: u64 = 3_000;
 
 pub type RequestId = u128;
 
 /// The kind of effect that a request leaves in the state.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Leaves {
+pub enum Trace {
     /// The opening, a document or a step of a case. Only these are accepted from a retired office server.
-    Paper,
+    CaseChange,
     /// A ticket, whose mark is known only from the response.
     Ticket,
     /// The end of a visit.
@@ -45,7 +45,7 @@ enum Answer {
 
 #[derive(Debug, Clone)]
 struct Request {
-    leaves: Leaves,
+    trace: Trace,
     entity: String,
     mark: String,
     /// True if the request was sent towards the cluster.
@@ -83,7 +83,7 @@ pub struct Receipt {
 
 /// A case as stored in the cluster at the end of a run.
 #[derive(Debug, Clone, Default)]
-pub struct HeldCase {
+pub struct FinalCase {
     /// The case's marks, each with the time at which it was made.
     pub marks: Vec<(String, i64)>,
     pub number: Option<String>,
@@ -92,7 +92,7 @@ pub struct HeldCase {
 
 /// An unfinished ticket as stored in the cluster at the end of a run.
 #[derive(Debug, Clone)]
-pub struct HeldTicket {
+pub struct FinalTicket {
     pub mark: String,
     /// The ticket's day, which is also the prefix of its mark.
     pub day: String,
@@ -102,22 +102,22 @@ pub struct HeldTicket {
 
 /// A booking whose visitor is still expected at the end of a run.
 #[derive(Debug, Clone)]
-pub struct HeldBooking {
+pub struct FinalBooking {
     pub mark: String,
     pub slot: String,
 }
 
 /// The cluster's state at the end of a run. Cases and drafts are keyed by their entity names.
 #[derive(Debug, Clone, Default)]
-pub struct Held {
+pub struct FinalState {
     /// The cases of all offices.
-    pub cases: BTreeMap<String, HeldCase>,
-    pub tickets: Vec<HeldTicket>,
-    pub bookings: Vec<HeldBooking>,
+    pub cases: BTreeMap<String, FinalCase>,
+    pub tickets: Vec<FinalTicket>,
+    pub bookings: Vec<FinalBooking>,
     pub drafts: BTreeMap<String, String>,
 }
 
-impl Held {
+impl FinalState {
     /// Returns the time of each occurrence of a request's mark in its case.
     fn times_of<'a>(&'a self, request: &'a Request) -> impl Iterator<Item = i64> + 'a {
         let marks = self.cases.get(&request.entity).into_iter().flat_map(|case| &case.marks);
@@ -127,17 +127,17 @@ impl Held {
 
 /// Counts of what was checked, which show whether runs reach the situations that they are meant to test.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Facts {
+pub struct Counts {
     pub runs: u64,
     /// The requests completed by the cluster. The next fields count those completed offline, and those of
     /// either kind that reached two deciders.
     pub linked: u64,
-    pub alone: u64,
+    pub offline: u64,
     pub crossed: u64,
     /// The receipts issued, followed by those issued offline.
     pub receipts: u64,
-    pub receipts_alone: u64,
-    pub tickets_alone: u64,
+    pub receipts_offline: u64,
+    pub tickets_offline: u64,
     pub tasks: u64,
     pub reunions: u64,
     /// The case changes accepted from retired office servers.
@@ -148,15 +148,15 @@ pub struct Facts {
     pub wait_max_ms: u64,
 }
 
-impl Facts {
+impl Counts {
     pub fn add(&mut self, other: &Self) {
         self.runs += other.runs;
         self.linked += other.linked;
-        self.alone += other.alone;
+        self.offline += other.offline;
         self.crossed += other.crossed;
         self.receipts += other.receipts;
-        self.receipts_alone += other.receipts_alone;
-        self.tickets_alone += other.tickets_alone;
+        self.receipts_offline += other.receipts_offline;
+        self.tickets_offline += other.tickets_offline;
         self.tasks += other.tasks;
         self.reunions += other.reunions;
         self.admitted += other.admitted;
@@ -180,19 +180,19 @@ pub struct Ledger {
     /// The requests that a conflict task refers to, and whether each is in force nevertheless.
     tasks: BTreeMap<RequestId, bool>,
     /// The generations that were ever retired, followed by those that are retired and not currently admitted.
-    given_up: BTreeSet<u64>,
+    retired: BTreeSet<u64>,
     fenced: BTreeSet<u64>,
     impatient: bool,
     clock_wrong: bool,
-    facts: Facts,
+    facts: Counts,
     breaches: Breaches,
 }
 
 impl Ledger {
-    pub fn asked(&mut self, id: RequestId, leaves: Leaves, entity: String, mark: String) {
+    pub fn requested(&mut self, id: RequestId, trace: Trace, entity: String, mark: String) {
         let (decided, span) = (BTreeSet::new(), (self.done.len(), usize::MAX));
         let request = Request {
-            leaves,
+            trace,
             entity,
             mark,
             passed: false,
@@ -221,20 +221,20 @@ impl Ledger {
         self.requests.entry(id).and_modify(|request| request.answer = Some(Answer::Refused));
     }
 
-    /// Records a successful response. `alone` is the generation of the office server that responded offline,
+    /// Records a successful response. `offline` is the generation of the office server that responded offline,
     /// if one did. `mark` is given if only the response reveals it.
-    pub fn done(&mut self, id: RequestId, alone: Option<u64>, mark: Option<String>) {
+    pub fn done(&mut self, id: RequestId, offline: Option<u64>, mark: Option<String>) {
         let Some(request) = self.requests.get_mut(&id) else { return };
-        request.answer = Some(Answer::Done(alone));
+        request.answer = Some(Answer::Done(offline));
         if let Some(mark) = mark {
             request.mark = mark;
         }
         request.span.1 = self.done.len();
         self.done.push(id);
-        self.facts.linked += u64::from(alone.is_none());
-        self.facts.alone += u64::from(alone.is_some());
+        self.facts.linked += u64::from(offline.is_none());
+        self.facts.offline += u64::from(offline.is_some());
         self.facts.crossed += u64::from(request.crossed());
-        self.facts.tickets_alone += u64::from(alone.is_some() && request.leaves == Leaves::Ticket);
+        self.facts.tickets_offline += u64::from(offline.is_some() && request.trace == Trace::Ticket);
     }
 
     /// Checks the marks that the office server has for a case at the moment when it responds to a request on
@@ -267,9 +267,9 @@ impl Ledger {
         {
             self.breaches.add(Invariant::ReceiptTrue, format!("{request:?} gave a receipt without a number"));
         }
-        let alone = self.requests.get(&id).is_some_and(|request| !request.decided.is_empty());
+        let offline = self.requests.get(&id).is_some_and(|request| !request.decided.is_empty());
         self.facts.receipts += 1;
-        self.facts.receipts_alone += u64::from(alone);
+        self.facts.receipts_offline += u64::from(offline);
         self.receipts.push((id, receipt));
     }
 
@@ -278,7 +278,7 @@ impl Ledger {
     pub fn waited(&mut self, ms: u64, answered: bool) {
         self.facts.waits += u64::from(answered);
         self.facts.wait_max_ms = self.facts.wait_max_ms.max(ms);
-        if ms > GOES_ON_MS {
+        if ms > FAILOVER_MS {
             self.breaches.add(Invariant::OfficeGoesOn, format!("no answer for {ms} ms behind a broken line"));
         }
     }
@@ -291,7 +291,7 @@ impl Ledger {
         };
         if let Some(request) = self.requests.values().filter(of).find(barred) {
             // Check only case changes, because another server's ticket may have the same number.
-            if request.leaves == Leaves::Paper {
+            if request.trace == Trace::CaseChange {
                 self.breaches.add(Invariant::OfficeFenced, format!("the cluster takes {request:?}"));
             }
         }
@@ -304,18 +304,18 @@ impl Ledger {
         *self.served.entry(ended_mark(ticket)).or_default() += 1;
     }
 
-    /// Records that a conflict task was opened for a request's journal entry. `stands` is true if the request
+    /// Records that a conflict task was opened for a request's journal entry. `applies` is true if the request
     /// is in force nevertheless.
-    pub fn task(&mut self, id: Option<RequestId>, stands: bool) {
+    pub fn task(&mut self, id: Option<RequestId>, applies: bool) {
         self.facts.tasks += 1;
         if let Some(id) = id {
-            *self.tasks.entry(id).or_insert(stands) &= stands;
+            *self.tasks.entry(id).or_insert(applies) &= applies;
         }
     }
 
     /// Records that the cluster retired a generation or, if `admitted`, allowed it to sync its journal.
-    pub fn given_up(&mut self, generation: u64, admitted: bool) {
-        self.given_up.insert(generation);
+    pub fn retired(&mut self, generation: u64, admitted: bool) {
+        self.retired.insert(generation);
         if admitted {
             self.fenced.remove(&generation);
             // Entries that it syncs now may still be in flight if it is retired again.
@@ -340,7 +340,7 @@ impl Ledger {
     /// All its case changes must have arrived there.
     pub fn returned(&mut self, generation: u64) {
         let missing = self.in_force().map(|(_, request)| request).find(|request| {
-            request.leaves == Leaves::Paper
+            request.trace == Trace::CaseChange
                 && request.answer == Some(Answer::Done(Some(generation)))
                 && !self.arrived.contains_key(&request.key())
         });
@@ -360,14 +360,14 @@ impl Ledger {
         self.breaches.take()
     }
 
-    pub const fn facts(&self) -> Facts {
-        Facts { runs: 1, ..self.facts }
+    pub const fn facts(&self) -> Counts {
+        Counts { runs: 1, ..self.facts }
     }
 
     /// Returns true if a request's effect may legitimately be missing. Its server was retired, and the queue,
     /// drafts and sessions have had another owner since.
     fn is_void(&self, request: &Request) -> bool {
-        request.leaves != Leaves::Paper && !request.decided.is_disjoint(&self.given_up)
+        request.trace != Trace::CaseChange && !request.decided.is_disjoint(&self.retired)
     }
 
     /// Returns the completed requests whose effects must be in force, in the order of their responses.
@@ -393,27 +393,27 @@ impl Ledger {
     }
 
     /// Runs the final checks, after all faults have ended and every office server has synced.
-    pub fn finish(&mut self, held: &Held) {
+    pub fn finish(&mut self, held: &FinalState) {
         let mut found = Breaches::default();
-        self.kept(held, &mut found);
+        self.check_effects(held, &mut found);
         self.in_order(&mut found);
-        self.papers_true(held, &mut found);
+        self.check_receipts(held, &mut found);
         self.hall(held, &mut found);
         self.drafts(held, &mut found);
         found.take().into_iter().for_each(|(id, text)| self.breaches.add(id, text));
-        let admitted = self.in_force().filter(|(_, request)| !request.decided.is_disjoint(&self.given_up));
+        let admitted = self.in_force().filter(|(_, request)| !request.decided.is_disjoint(&self.retired));
         self.facts.admitted = admitted.count() as u64;
     }
 
-    fn kept(&self, held: &Held, found: &mut Breaches) {
+    fn check_effects(&self, held: &FinalState, found: &mut Breaches) {
         let times = |request: &Request| held.times_of(request).count();
         for (_, request) in self.in_force() {
-            let there = match request.leaves {
-                Leaves::Paper => times(request) > 0,
-                Leaves::Nothing => true,
+            let there = match request.trace {
+                Trace::CaseChange => times(request) > 0,
+                Trace::Nothing => true,
                 // If a ticket is not in force, its task also covers its visit.
-                Leaves::Visit
-                    if self.tasks.iter().any(|(id, stands)| !stands && self.is_visit_of(*id, request)) =>
+                Trace::Visit
+                    if self.tasks.iter().any(|(id, applies)| !applies && self.is_visit_of(*id, request)) =>
                 {
                     true
                 }
@@ -424,9 +424,9 @@ impl Ledger {
             }
         }
         for request in self.requests.values() {
-            let times = match request.leaves {
-                Leaves::Paper => times(request),
-                Leaves::Booking => held.bookings.iter().filter(|held| held.mark == request.mark).count(),
+            let times = match request.trace {
+                Trace::CaseChange => times(request),
+                Trace::Booking => held.bookings.iter().filter(|held| held.mark == request.mark).count(),
                 _ => continue,
             };
             if times > 1 {
@@ -442,7 +442,7 @@ impl Ledger {
     /// the cluster after it.
     fn in_order(&self, found: &mut Breaches) {
         let mut before: BTreeMap<(&str, u64), Vec<(usize, &Request)>> = BTreeMap::new();
-        for (_, request) in self.in_force().filter(|(_, request)| request.leaves == Leaves::Paper) {
+        for (_, request) in self.in_force().filter(|(_, request)| request.trace == Trace::CaseChange) {
             let Some(Answer::Done(Some(generation))) = request.answer else { continue };
             // A request decided twice may have reached the cluster before everything that the server synced.
             let Some(place) = self.arrived.get(&request.key()).filter(|_| !self.is_twice(request)) else {
@@ -458,7 +458,7 @@ impl Ledger {
         }
     }
 
-    fn papers_true(&self, held: &Held, found: &mut Breaches) {
+    fn check_receipts(&self, held: &FinalState, found: &mut Breaches) {
         let mut numbers: BTreeMap<&str, &str> = BTreeMap::new();
         let on_paper = self.receipts.iter().filter_map(|(id, receipt)| {
             Some((self.requests.get(id)?.entity.as_str(), receipt.number.as_deref()?))
@@ -476,7 +476,7 @@ impl Ledger {
             // depends on what was printed.
             let own = || self.requests.values().filter(|other| other.entity == request.entity);
             let sides: BTreeSet<_> = own().flat_map(|other| &other.decided).collect();
-            let numbered_twice = sides.iter().any(|generation| self.given_up.contains(generation))
+            let numbered_twice = sides.iter().any(|generation| self.retired.contains(generation))
                 && (sides.len() > 1 || own().any(|other| other.passed));
             let there = held.cases.get(&request.entity).and_then(|case| case.receipt.as_ref());
             let same = there.is_some_and(|there| {
@@ -500,7 +500,7 @@ impl Ledger {
         }
     }
 
-    fn hall(&self, held: &Held, found: &mut Breaches) {
+    fn hall(&self, held: &FinalState, found: &mut Breaches) {
         let done = || self.done.iter().filter_map(|id| self.requests.get(id));
         let mut given = BTreeSet::new();
         // A ticket that a wrong clock dated on another day ends up in a task, and that day issues the same
@@ -513,24 +513,24 @@ impl Ledger {
             .filter_map(|id| self.requests.get(id))
             .map(|request| &request.mark)
             .collect();
-        for request in done().filter(|request| request.leaves == Leaves::Ticket && !self.is_void(request)) {
+        for request in done().filter(|request| request.trace == Trace::Ticket && !self.is_void(request)) {
             if !given.insert(request.mark.as_str()) && !misdated.contains(&request.mark) {
                 found.add(Invariant::NumbersUnique, format!("two visitors hold {}", request.mark));
             }
         }
-        let nobodys: Vec<_> =
+        let unowned: Vec<_> =
             held.tickets.iter().filter(|held| !given.contains(held.mark.as_str())).collect();
         // If the office also answered a request, the cluster's ticket for it remains when the office's is not
         // in force or is of another day.
         let unknown = |(id, request): &(&RequestId, &Request)| {
-            let other_day = nobodys.iter().any(|held| !request.mark.starts_with(&held.day));
+            let other_day = unowned.iter().any(|held| !request.mark.starts_with(&held.day));
             let stays = request.crossed() && (other_day || self.tasks.get(id) == Some(&false));
-            request.leaves == Leaves::Ticket && (Self::is_in_doubt(request) || self.is_void(request) || stays)
+            request.trace == Trace::Ticket && (Self::is_in_doubt(request) || self.is_void(request) || stays)
         };
-        if nobodys.len() > self.requests.iter().filter(unknown).count() {
-            found.add(Invariant::OfficeKept, format!("nobody holds {nobodys:?}"));
+        if unowned.len() > self.requests.iter().filter(unknown).count() {
+            found.add(Invariant::OfficeKept, format!("nobody holds {unowned:?}"));
         }
-        for (_, visit) in self.in_force().filter(|(_, request)| request.leaves == Leaves::Visit) {
+        for (_, visit) in self.in_force().filter(|(_, request)| request.trace == Trace::Visit) {
             if self.served.get(&visit.mark).is_some_and(|times| *times > 1) && !self.is_twice(visit) {
                 found.add(Invariant::TicketOnce, format!("recorded twice: {visit:?}"));
             }
@@ -541,7 +541,7 @@ impl Ledger {
                 found.add(Invariant::TicketOnce, format!("{ticket:?} is the second at its window"));
             }
             let ended = |(_, request): (RequestId, &Request)| {
-                request.leaves == Leaves::Visit && request.mark == ended_mark(&ticket.mark)
+                request.trace == Trace::Visit && request.mark == ended_mark(&ticket.mark)
             };
             if self.in_force().any(ended) {
                 found.add(Invariant::TicketOnce, format!("{ticket:?} was served, and is in the hall"));
@@ -561,7 +561,7 @@ impl Ledger {
     }
 
     /// Checks that each draft holds the last text written, or a text whose position in the order is unknown.
-    fn drafts(&self, held: &Held, found: &mut Breaches) {
+    fn drafts(&self, held: &FinalState, found: &mut Breaches) {
         for (draft, text) in &held.drafts {
             let own = |request: &Request| request.entity == *draft;
             let last = self.in_force().filter(|(_, request)| own(request)).last();

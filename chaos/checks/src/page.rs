@@ -10,7 +10,7 @@ mod timeline;
 use crate::report::{DrillReport, Outcome};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, fmt::Write};
-use text::{Escaped, count, duration, figure};
+use text::{Escaped, count, duration, measurement};
 
 const STYLE: &str = include_str!("page/style.css");
 /// The maximum number of failing seeds listed. Nobody reads a larger number of failures one by one.
@@ -207,7 +207,7 @@ fn article(page: &mut String, at: usize, drill: &DrillReport) {
     let tables = [
         ("Faults injected", rows_of(&drill.injected)),
         ("Errors clients saw", rows_of(&drill.errors)),
-        ("Measured", drill.figures.iter().map(|(name, value)| figure(name, *value)).collect()),
+        ("Measured", drill.figures.iter().map(|(name, value)| measurement(name, *value)).collect()),
     ];
     tables_of(page, &tables);
     page.push_str("</article>");
@@ -222,10 +222,10 @@ fn invariants(page: &mut String, drill: &DrillReport) {
     for held in [false, true] {
         for verdict in drill.invariants.iter().filter(|verdict| verdict.held == held) {
             let (class, sign) = if held { ("held", "✓") } else { ("broken", "✗") };
-            let told = if held { "" } else { " <strong>does not hold</strong>" };
+            let suffix = if held { "" } else { " <strong>does not hold</strong>" };
             let _ = write!(
                 page,
-                "<li class=\"{class}\"><span class=\"sign\">{sign}</span><div>{}{told} <code>{}</code>\
+                "<li class=\"{class}\"><span class=\"sign\">{sign}</span><div>{}{suffix} <code>{}</code>\
                  <p>{}</p></div></li>",
                 Escaped(verdict.id.title()),
                 verdict.id.id(),

@@ -1,6 +1,6 @@
 //! The report of a drill, which is written as JSON for programs and rendered as a page for people.
 
-use crate::invariants::Verdict as Held;
+use crate::invariants::CheckResult as Held;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -81,12 +81,12 @@ pub struct Timeline {
     /// The number of acknowledged writes in each bucket, followed by each bucket's maximum latency.
     pub acknowledged: Vec<u64>,
     pub latency_max_ms: Vec<f64>,
-    pub marks: Vec<Mark>,
+    pub marks: Vec<Marker>,
 }
 
 /// An event on the timeline: a fault, its end, or a reaction of the cluster.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub struct Mark {
+pub struct Marker {
     pub at_ms: u64,
     pub what: String,
     /// The end time of a fault that has a duration.

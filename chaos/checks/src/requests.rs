@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 
 /// The refusals issued before a request reaches its entity. No entity model can predict them, and the cluster
 /// does not remember them.
-const AT_THE_DOOR: [&str; 4] =
+const EARLY_REFUSALS: [&str; 4] =
     ["ENTITY_QUARANTINED", "REQUEST_ID_AHEAD", "REQUEST_ID_EXPIRED", "CALLER_NAME_TOO_LONG"];
 
 /// An effect that a request had, or may have had, on an entity.
@@ -48,7 +48,7 @@ impl<'a> Effect<'a> {
     }
 
     /// Returns true if the request took effect or may have.
-    pub fn may_be(&self) -> bool {
+    pub fn may_have_happened(&self) -> bool {
         self.outcome.is_none() || self.is_done()
     }
 }
@@ -61,13 +61,13 @@ pub struct Requests<'a> {
     /// Descriptions of responses to one request that contradict each other.
     pub contradictions: Vec<String>,
     /// The number of requests that were sent in more than one call.
-    pub asked_again: usize,
+    pub retried: usize,
     /// The number of requests whose unknown outcome was resolved by a later response.
     pub resolved: usize,
 }
 
 /// Groups a history's operations by request, and determines each request's effect.
-pub fn sort_out(history: &History) -> Requests<'_> {
+pub fn group(history: &History) -> Requests<'_> {
     let mut found = Requests::default();
     let mut calls: BTreeMap<(u32, RequestId), Vec<&Operation>> = BTreeMap::new();
     for operation in &history.operations {
@@ -120,10 +120,10 @@ impl<'a> Requests<'a> {
 
     /// Processes all calls of one request, given in order of their start.
     fn request(&mut self, calls: &[&'a Operation]) {
-        self.asked_again += usize::from(calls.len() > 1);
+        self.retried += usize::from(calls.len() > 1);
         let mut done: Option<&'a Outcome> = None;
         let mut open: Option<Effect<'a>> = None;
-        let mut first_told: Option<Effect<'a>> = None;
+        let mut first_success: Option<Effect<'a>> = None;
         // The start of the first call refused for each reason. The cluster remembers refusals of attempts
         // after the first, and nodes retry by themselves, so the same refusal may recur even after the entity
         // has changed.
@@ -132,8 +132,8 @@ impl<'a> Requests<'a> {
             if call.call != calls[0].call || call.entity != calls[0].entity {
                 self.contradictions.push(format!("{} goes on as {}", show(calls[0]), show(call)));
             }
-            let told = call.ended.filter(|_| !matches!(call.outcome, Outcome::Unknown(_)));
-            let own = told.map(|at| (at, &call.outcome));
+            let answered = call.ended.filter(|_| !matches!(call.outcome, Outcome::Unknown(_)));
+            let own = answered.map(|at| (at, &call.outcome));
             let late = call.late.iter().map(|late| (late.at, &late.outcome));
             for (_, outcome) in own.into_iter().chain(late.clone()) {
                 if matches!(outcome, Outcome::Done { .. }) {
@@ -152,7 +152,7 @@ impl<'a> Requests<'a> {
                     // No attempt of this call can take effect any more, but a later call may be decided
                     // afresh.
                     let before = open.take();
-                    if !AT_THE_DOOR.contains(&reason.as_str()) {
+                    if !EARLY_REFUSALS.contains(&reason.as_str()) {
                         self.resolved += usize::from(before.is_some());
                         let begun = before.as_ref().map_or(call.begun, |before| before.begun);
                         let begun = *refused.entry(reason).or_insert(begun);
@@ -169,8 +169,8 @@ impl<'a> Requests<'a> {
                     if let Some(late) =
                         call.late.iter().find(|late| matches!(late.outcome, Outcome::Done { .. }))
                     {
-                        let told = format!("{} is not applied ({reason})", show(call));
-                        self.contradictions.push(format!("{told} and told {:?}", late.outcome));
+                        let answered = format!("{} is not applied ({reason})", show(call));
+                        self.contradictions.push(format!("{answered} and told {:?}", late.outcome));
                     }
                 }
                 Outcome::Done { .. } | Outcome::Unknown(_) => {
@@ -191,9 +191,9 @@ impl<'a> Requests<'a> {
                             self.resolved += usize::from(effect.doubtful || call.ended != Some(at));
                             effect.ended = Some(at);
                             effect.outcome = Some(outcome);
-                            let told = open.take();
-                            if first_told.is_none() {
-                                first_told = told;
+                            let answered = open.take();
+                            if first_success.is_none() {
+                                first_success = answered;
                             }
                         }
                         None => effect.doubtful = true,
@@ -201,7 +201,7 @@ impl<'a> Requests<'a> {
                 }
             }
         }
-        match first_told {
+        match first_success {
             // Calls after the first success add nothing.
             Some(effect) => self.effects.push(effect),
             None => self.effects.extend(open),

@@ -22,11 +22,11 @@ pub struct Compared {
 
 /// Compares every node's final store with the responses that clients received, and with the other stores.
 pub fn compare(history: &History, requests: &Requests<'_>, breaches: &mut Vec<Breach>) -> Compared {
-    let told = Told::of(requests);
+    let by_subject = EffectIndex::of(requests);
     let mut compared = Compared::default();
     for node in &history.finals {
-        told.acknowledged(node, breaches, &mut compared);
-        told.unasked(node, breaches);
+        by_subject.acknowledged(node, breaches, &mut compared);
+        by_subject.unrequested(node, breaches);
         links(node, history, breaches, &mut compared);
     }
     if let Some((first, others)) = history.finals.split_first() {
@@ -41,7 +41,7 @@ pub fn compare(history: &History, requests: &Requests<'_>, breaches: &mut Vec<Br
 }
 
 /// The effects of a history, indexed by what they concern.
-struct Told<'r, 'a> {
+struct EffectIndex<'r, 'a> {
     effects: &'r [Effect<'a>],
     /// The requests to add a document, by the document's reference.
     documents: BTreeMap<&'a str, Vec<&'r Effect<'a>>>,
@@ -50,28 +50,28 @@ struct Told<'r, 'a> {
     by_entity: BTreeMap<&'a Entity, Vec<&'r Effect<'a>>>,
 }
 
-impl<'r, 'a> Told<'r, 'a> {
+impl<'r, 'a> EffectIndex<'r, 'a> {
     fn of(requests: &'r Requests<'a>) -> Self {
         let effects = &requests.effects;
-        let mut told = Self {
+        let mut by_subject = Self {
             effects,
             documents: BTreeMap::new(),
             removed: BTreeSet::new(),
             by_entity: BTreeMap::new(),
         };
         for effect in effects {
-            told.by_entity.entry(effect.entity()).or_default().push(effect);
+            by_subject.by_entity.entry(effect.entity()).or_default().push(effect);
             match effect.call() {
                 Call::AddDocument { reference, .. } => {
-                    told.documents.entry(reference).or_default().push(effect);
+                    by_subject.documents.entry(reference).or_default().push(effect);
                 }
-                Call::RemoveDocument { document } if effect.may_be() => {
-                    told.removed.insert((effect.entity(), *document));
+                Call::RemoveDocument { document } if effect.may_have_happened() => {
+                    by_subject.removed.insert((effect.entity(), *document));
                 }
                 _ => {}
             }
         }
-        told
+        by_subject
     }
 
     /// Checks that every acknowledged effect is in a node's store.
@@ -127,39 +127,39 @@ impl<'r, 'a> Told<'r, 'a> {
                     return (!queue.tickets.is_empty()).then(|| format!("no ticket {}", ticket.name.number));
                 };
                 // A ticket never returns to an earlier phase unless a call sends it back.
-                let sent = |effect: &&Effect<'_>| sends_back(effect.call()) && effect.may_be();
+                let sent = |effect: &&Effect<'_>| sends_back(effect.call()) && effect.may_have_happened();
                 let back = self.by_entity.get(effect.entity()).is_some_and(|all| all.iter().any(sent));
-                let was = stand(&ticket.phase);
-                (stand(&now.phase) < was && (!back || was == LAST))
+                let was = phase_rank(&ticket.phase);
+                (phase_rank(&now.phase) < was && (!back || was == LAST))
                     .then(|| format!("ticket {} is {:?}", ticket.name.number, now.phase))
             }
         }
     }
 
     /// Checks that a node's store contains nothing unrequested and nothing twice.
-    fn unasked(&self, node: &Final, breaches: &mut Vec<Breach>) {
+    fn unrequested(&self, node: &Final, breaches: &mut Vec<Breach>) {
         let mut seen: BTreeMap<&str, (&str, u32)> = BTreeMap::new();
         for (id, case) in &node.cases {
             let entity = Entity::Case(id.clone());
             let effects = self.by_entity.get(&entity).map_or(&[][..], Vec::as_slice);
-            let asked = |is: fn(&Call) -> bool| {
-                let found = effects.iter().filter(|effect| is(effect.call()) && effect.may_be());
+            let requested = |is: fn(&Call) -> bool| {
+                let found = effects.iter().filter(|effect| is(effect.call()) && effect.may_have_happened());
                 u32::try_from(found.count()).unwrap_or(u32::MAX)
             };
-            let mut unasked = |text: String| {
+            let mut unrequested = |text: String| {
                 breaches.push((Invariant::NothingUnasked, format!("{entity}, node {}: {text}", node.node)));
             };
-            if asked(|call| matches!(call, Call::OpenCase { .. })) == 0 {
-                unasked("nobody opened it, or was told so".into());
+            if requested(|call| matches!(call, Call::OpenCase { .. })) == 0 {
+                unrequested("nobody opened it, or was told so".into());
             }
-            let steps = asked(|call| matches!(call, Call::Advance(_)));
+            let steps = requested(|call| matches!(call, Call::Advance(_)));
             if case.steps_last > steps {
-                unasked(format!("{} steps, {steps} asked for", case.steps_last));
+                unrequested(format!("{} steps, {steps} asked for", case.steps_last));
             }
             for (number, reference) in &case.documents {
-                let asked = self.documents.get(reference.as_str()).map_or(&[][..], Vec::as_slice);
-                let here = || asked.iter().filter(|effect| *effect.entity() == entity);
-                if !here().any(|effect| effect.may_be()) {
+                let requested = self.documents.get(reference.as_str()).map_or(&[][..], Vec::as_slice);
+                let here = || requested.iter().filter(|effect| *effect.entity() == entity);
+                if !here().any(|effect| effect.may_have_happened()) {
                     let text = format!("{entity}, node {}: document {number} ({reference})", node.node);
                     breaches.push(if here().any(|effect| effect.doubtful) {
                         (Invariant::UnknownResolves, format!("{text} was refused in the end and is there"))
@@ -180,12 +180,14 @@ impl<'r, 'a> Told<'r, 'a> {
         for (office, queue) in &node.queues {
             let entity = Entity::Queue(office.clone());
             let effects = self.by_entity.get(&entity).map_or(&[][..], Vec::as_slice);
-            let asked = effects
+            let requested = effects
                 .iter()
-                .filter(|effect| matches!(effect.call(), Call::TakeTicket { .. }) && effect.may_be())
+                .filter(|effect| {
+                    matches!(effect.call(), Call::TakeTicket { .. }) && effect.may_have_happened()
+                })
                 .count();
-            if queue.tickets.len() > asked {
-                let text = format!("{} tickets, {asked} asked for", queue.tickets.len());
+            if queue.tickets.len() > requested {
+                let text = format!("{} tickets, {requested} asked for", queue.tickets.len());
                 breaches.push((Invariant::NothingUnasked, format!("{entity}, node {}: {text}", node.node)));
             }
             let names: BTreeSet<_> = queue.tickets.iter().map(|ticket| &ticket.name).collect();
@@ -204,7 +206,7 @@ const fn sends_back(call: &Call) -> bool {
     matches!(call, Call::PutOff { .. } | Call::Redirect { .. } | Call::ReturnToQueue { .. })
 }
 
-const fn stand(phase: &Phase) -> u8 {
+const fn phase_rank(phase: &Phase) -> u8 {
     match phase {
         Phase::Waiting | Phase::PutOff { .. } => 0,
         Phase::Called(_) => 1,
@@ -240,18 +242,18 @@ fn links(node: &Final, history: &History, breaches: &mut Vec<Breach>, compared: 
         if *times > 1 {
             broken(format!("ticket {} of {office} names case {id} {times} times", ticket.number));
         }
-        if link.is_none_or(|(own, said)| own != *ticket || *said != Link::Linked) {
+        if link.is_none_or(|(own, link_state)| own != *ticket || *link_state != Link::Linked) {
             broken(format!("ticket {} of {office} names case {id}, which knows {link:?}", ticket.number));
         }
     }
     for (id, case) in &node.cases {
-        let CaseSeen { link: Some((ticket, said)), .. } = case else { continue };
+        let CaseSeen { link: Some((ticket, link_state)), .. } = case else { continue };
         compared.links += 1;
         let Some(office) = offices.get(id.as_str()) else { continue };
         let queue = node.queues.get(*office);
         let swept = queue.is_none_or(|queue| queue.day > ticket.day || queue.tickets.is_empty());
         let times = named.get(&(*office, ticket, id.as_str())).copied().unwrap_or(0);
-        match said {
+        match link_state {
             Link::Pending if !history.setting.links_may_wait => {
                 broken(format!("case {id} was never answered about ticket {}", ticket.number));
             }

@@ -33,7 +33,7 @@ pub fn run(args: &DrillArgs) -> anyhow::Result<Ending> {
     let mut reports = Vec::new();
     for round in 0..u64::from(args.times) {
         let options = Options { seed: options.seed.wrapping_add(round), ..options.clone() };
-        reports.extend(okno_drills::run(&drills, &options, tell));
+        reports.extend(okno_drills::run(&drills, &options, print_progress));
     }
     if args.output == Format::Json {
         output::json(&reports)?;
@@ -45,7 +45,7 @@ pub fn run(args: &DrillArgs) -> anyhow::Result<Ending> {
 }
 
 /// Prints progress to standard error, so that standard output contains only the report.
-pub fn tell(progress: Progress<'_>) {
+pub fn print_progress(progress: Progress<'_>) {
     match progress {
         Progress::Missing { drill, missing } => {
             eprintln!("{:<22} will be skipped: {}", drill.name, missing.join("; "));

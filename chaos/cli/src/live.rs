@@ -6,12 +6,12 @@ use crate::{
     drill,
     output::{self, Ending},
 };
-use okno_drills::live::{Commands, Live, LiveError, NAMES};
+use okno_drills::live::{Commands, LiveCluster, LiveError, NAMES};
 use std::io::{BufRead, IsTerminal, Write};
 
 pub fn run(args: &LiveArgs) -> anyhow::Result<Ending> {
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build()?;
-    let outcome = runtime.block_on(course(args));
+    let outcome = runtime.block_on(confirm_and_run(args));
     match outcome {
         Ok(report) => {
             output::warn(&drill::line(&report));
@@ -37,11 +37,11 @@ pub fn run(args: &LiveArgs) -> anyhow::Result<Ending> {
     }
 }
 
-async fn course(args: &LiveArgs) -> Result<okno_checks::report::DrillReport, LiveError> {
+async fn confirm_and_run(args: &LiveArgs) -> Result<okno_checks::report::DrillReport, LiveError> {
     let Some((_, what)) = NAMES.iter().find(|(name, _)| *name == args.name) else {
         return Err(LiveError::Unknown(args.name.clone()));
     };
-    let live = Live::open(&args.context)?;
+    let live = LiveCluster::open(&args.context)?;
     // Check first, so that the operator knows that the drill is safe before confirming.
     let facts = live.check().await?;
     output::warn(&format!(
@@ -52,7 +52,7 @@ async fn course(args: &LiveArgs) -> Result<okno_checks::report::DrillReport, Liv
         facts.term,
         args.name,
     ));
-    let typed = args.yes.clone().unwrap_or_else(|| ask(live.cluster()));
+    let typed = args.yes.clone().unwrap_or_else(|| prompt(live.cluster()));
     let confirmed = live.confirm(typed.trim())?;
     let commands = match (&args.stop_command, &args.start_command) {
         (Some(stop), Some(start)) => Some(Commands { stop: stop.clone(), start: start.clone() }),
@@ -62,7 +62,7 @@ async fn course(args: &LiveArgs) -> Result<okno_checks::report::DrillReport, Liv
 }
 
 /// Prompts for the cluster's name. Returns an empty string if standard input is not a terminal.
-fn ask(cluster: &str) -> String {
+fn prompt(cluster: &str) -> String {
     if !std::io::stdin().is_terminal() {
         return String::new();
     }

@@ -10,7 +10,7 @@ use crate::{
 
 /// The name of the binary built with the `mutants` feature.
 #[cfg(not(feature = "mutants"))]
-const PLANTED: &str = "okno-chaos-mutants";
+const MUTANTS_BINARY: &str = "okno-chaos-mutants";
 
 #[cfg(not(feature = "mutants"))]
 pub fn run(_args: &MutantArgs) -> anyhow::Result<Ending> {
@@ -18,7 +18,7 @@ pub fn run(_args: &MutantArgs) -> anyhow::Result<Ending> {
     use std::os::unix::process::CommandExt;
 
     let own = std::env::current_exe().context("finding this program's file")?;
-    let planted = own.with_file_name(PLANTED);
+    let planted = own.with_file_name(MUTANTS_BINARY);
     if !planted.is_file() {
         output::warn(&format!(
             "planted faults are not compiled into this program, and {} is not there: \
@@ -226,7 +226,7 @@ mod planted {
             let failure = report.failure.as_ref().expect("only runs that failed are kept");
             let mut checks = vec![failure.id().to_owned()];
             let others =
-                report.verdicts.iter().filter(|verdict| !verdict.held && verdict.id.id() != checks[0]);
+                report.results.iter().filter(|verdict| !verdict.held && verdict.id.id() != checks[0]);
             let others: Vec<String> = others.map(|verdict| verdict.id.id().to_owned()).collect();
             checks.extend(others);
             (checks, failure.detail.clone())
@@ -259,7 +259,7 @@ mod planted {
                 mutant: mutant.map(|mutant| mutant.name().to_owned()),
                 ..Options::default()
             };
-            okno_drills::run(&[drill], &options, drill::tell)
+            okno_drills::run(&[drill], &options, drill::print_progress)
                 .pop()
                 .ok_or_else(|| anyhow::anyhow!("no report"))
         };

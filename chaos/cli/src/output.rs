@@ -52,8 +52,8 @@ pub fn table<const N: usize>(headings: [&str; N]) -> Table {
         .set_content_arrangement(ContentArrangement::Dynamic)
         .set_header(headings);
     if !table.is_tty() {
-        let told = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
-        table.set_width(told.filter(|columns| *columns > 0).unwrap_or(COLUMNS));
+        let configured = std::env::var("COLUMNS").ok().and_then(|columns| columns.parse().ok());
+        table.set_width(configured.filter(|columns| *columns > 0).unwrap_or(COLUMNS));
     }
     table
 }

@@ -130,7 +130,7 @@ fn template(args: &SimArgs) -> Result<Config, okno_sim::config::ConfigError> {
         None => Config { steps: args.steps, ..Config::new(args.seed.unwrap_or(0)) },
     };
     if let Some(kinds) = &args.kinds {
-        config.kinds = okno_sim::config::kinds_of(kinds)?;
+        config.kinds = okno_sim::config::parse_kinds(kinds)?;
     }
     if args.office {
         config.office = Some(true);
@@ -155,7 +155,7 @@ fn one(config: &Config, args: &SimArgs) -> anyhow::Result<Ending> {
             "operations": report.operations,
             "outcomes": report.outcomes,
             "injected": named(&report.injected),
-            "verdicts": report.verdicts,
+            "verdicts": report.results,
             "failure": report.failure.as_ref().map(|failure| (failure.id(), &failure.detail)),
             "trace": report.trace,
         }))?;
@@ -163,7 +163,7 @@ fn one(config: &Config, args: &SimArgs) -> anyhow::Result<Ending> {
         for line in &report.trace {
             output::print(&format!("{line}\n"))?;
         }
-        output::print(&story(config, &report, same))?;
+        output::print(&run_text(config, &report, same))?;
     }
     if report.failure.is_some()
         && !args.no_minimise
@@ -174,7 +174,7 @@ fn one(config: &Config, args: &SimArgs) -> anyhow::Result<Ending> {
     Ok(if report.failure.is_none() && same { Ending::Held } else { Ending::Broken })
 }
 
-fn story(config: &Config, report: &RunReport, same: bool) -> String {
+fn run_text(config: &Config, report: &RunReport, same: bool) -> String {
     let mut out = format!(
         "{config}\n{} nodes, {} steps in {:.1} virtual seconds; trace {:016x}, {}\n",
         report.nodes,
@@ -185,11 +185,11 @@ fn story(config: &Config, report: &RunReport, same: bool) -> String {
     );
     out.push_str(&format!("operations  {}\n", counts(report.outcomes.iter())));
     out.push_str(&format!("injected    {}\n", counts(named(&report.injected).iter())));
-    for verdict in &report.verdicts {
+    for verdict in &report.results {
         let word = if verdict.held { "held  " } else { "BROKEN" };
         out.push_str(&format!("{word} {:<24} {}\n", verdict.id.id(), verdict.detail));
     }
-    if let Some(failure) = report.failure.as_ref().filter(|_| report.verdicts.is_empty()) {
+    if let Some(failure) = report.failure.as_ref().filter(|_| report.results.is_empty()) {
         out.push_str(&format!("BROKEN {}\n", failure.detail));
     }
     out
@@ -228,7 +228,7 @@ fn summary(total: &BatchReport, first_seed: u64, took: Duration) -> Summary {
             .iter()
             .map(|(name, (highest, bound))| (*name, Peak { highest: *highest, bound: *bound }))
             .collect(),
-        lacks: total.lacks.clone(),
+        lacks: total.gaps.clone(),
         failures: total.failures,
         failed: total
             .failed

@@ -2,13 +2,13 @@
 //! observations.
 //!
 //! A drill calls [`Bench::start`] (or [`Bench::prepare`] and [`Bench::begin`]). It then brackets each fault
-//! with [`Bench::fault`] and [`Bench::over`], and counts it with [`Bench::injected`] once it is known to have
+//! with [`Bench::fault`] and [`Bench::fault_ended`], and counts it with [`Bench::injected`] once it is known to have
 //! taken effect. Finally it waits with [`Bench::recovered`] and [`Bench::redundant`]. The runner performs the
 //! final checks. A failed expectation panics (`assert!`) and is shown in the report.
 //!
 //! Invariants:
 //! - Dropping the bench undoes everything that was started or changed. The cluster is dropped before the
-//!   values given to [`Bench::keep`].
+//!   values given to [`Bench::retain`].
 //! - Times are milliseconds since the bench was created, on one monotonic clock.
 
 use crate::Options;
@@ -17,8 +17,8 @@ use crate::harness::plan::Plan;
 use crate::harness::queue;
 use crate::load::{Load, Staff};
 use crate::watch::Watch;
-use okno_checks::invariants::{Invariant, Verdict};
-use okno_checks::report::Mark;
+use okno_checks::invariants::{CheckResult, Invariant};
+use okno_checks::report::Marker;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 use std::any::Any;
@@ -43,11 +43,11 @@ pub struct Bench {
     /// The source of all random choices of the drill.
     pub rng: ChaCha8Rng,
     began: Instant,
-    pub(crate) marks: Vec<Mark>,
+    pub(crate) marks: Vec<Marker>,
     pub(crate) faults: Vec<Fault>,
     pub(crate) injected: BTreeMap<String, u64>,
-    pub(crate) figures: BTreeMap<String, f64>,
-    pub(crate) verdicts: Vec<Verdict>,
+    pub(crate) measurements: BTreeMap<String, f64>,
+    pub(crate) results: Vec<CheckResult>,
     pub(crate) redundancy: Option<Duration>,
     /// The nodes that the final checks skip, each with the reason.
     pub(crate) absent: BTreeMap<u64, String>,
@@ -55,7 +55,7 @@ pub struct Bench {
     pub(crate) load: Option<Load>,
     pub(crate) watch: Option<Watch>,
     pub(crate) cluster: Option<Cluster>,
-    kept: Vec<Box<dyn Any>>,
+    resources: Vec<Box<dyn Any>>,
 }
 
 impl Bench {
@@ -67,14 +67,14 @@ impl Bench {
             marks: Vec::new(),
             faults: Vec::new(),
             injected: BTreeMap::new(),
-            figures: BTreeMap::new(),
-            verdicts: Vec::new(),
+            measurements: BTreeMap::new(),
+            results: Vec::new(),
             redundancy: None,
             absent: BTreeMap::new(),
             load: None,
             watch: None,
             cluster: None,
-            kept: Vec::new(),
+            resources: Vec::new(),
         }
     }
 
@@ -109,7 +109,7 @@ impl Bench {
         cluster.wait_ready().await;
         // Only the founding processes raise a new cluster's feature level, a second after founding. If all
         // were killed before that, the cluster would wait for an operator's `level raise`.
-        queue::levelled(cluster).await;
+        queue::wait_level(cluster).await;
         cluster.fill().await;
         self.watch = Some(Watch::start(cluster));
         self.load = Some(Load::start(cluster, &staff, self.options.seed));
@@ -128,8 +128,8 @@ impl Bench {
 
     /// Retains a resource, such as a mount, namespace or proxy, until the cluster is dropped. Resources are
     /// dropped in reverse order.
-    pub fn keep(&mut self, what: impl Any) {
-        self.kept.push(Box::new(what));
+    pub fn retain(&mut self, what: impl Any) {
+        self.resources.push(Box::new(what));
     }
 
     // ---- Timeline and observations ----
@@ -152,14 +152,14 @@ impl Bench {
     }
 
     /// Records the end of a fault.
-    pub fn over(&mut self, fault: Fault) {
+    pub fn fault_ended(&mut self, fault: Fault) {
         self.marks[fault.mark].until_ms = Some(self.now_ms());
     }
 
     /// Records an event other than a fault on the timeline.
     pub fn note(&mut self, what: impl Into<String>) {
         let at_ms = self.now_ms();
-        self.marks.push(Mark { at_ms, what: what.into(), until_ms: None });
+        self.marks.push(Marker { at_ms, what: what.into(), until_ms: None });
     }
 
     /// Counts faults that are known to have taken effect. The drill fails if any kind ends with a count of 0,
@@ -169,13 +169,13 @@ impl Bench {
     }
 
     /// Records a measurement. The name must include the unit.
-    pub fn figure(&mut self, name: &str, value: f64) {
-        self.figures.insert(name.to_owned(), value);
+    pub fn measure(&mut self, name: &str, value: f64) {
+        self.measurements.insert(name.to_owned(), value);
     }
 
     /// Records a drill's own result for an invariant, in addition to the final checks.
     pub fn check(&mut self, id: Invariant, held: bool, detail: impl Into<String>) {
-        self.verdicts.push(Verdict { id, held, detail: detail.into() });
+        self.results.push(CheckResult { id, held, detail: detail.into() });
     }
 
     /// Excludes a node from the final checks because it exited or quarantined itself as expected.

@@ -13,8 +13,8 @@ const LINE_MAX: usize = 240;
 
 #[derive(Debug, Clone)]
 pub enum Fate {
-    /// The process exited by itself. `said` is the last error line of its log.
-    Ended { status: ExitStatus, said: String },
+    /// The process exited by itself. `message` is the last error line of its log.
+    Ended { status: ExitStatus, message: String },
     /// The node is closed to raft and clients, but still serves health checks and administration.
     Quarantined {
         reason: String,
@@ -32,7 +32,7 @@ impl Fate {
     /// Returns true if the node stopped instead of serving possibly corrupt data, and gave a reason.
     pub fn stopped(&self) -> bool {
         match self {
-            Self::Ended { status, said } => !status.success() && !said.is_empty(),
+            Self::Ended { status, message } => !status.success() && !message.is_empty(),
             Self::Quarantined { reason, remedy, .. } => !reason.is_empty() && !remedy.is_empty(),
             Self::Serves | Self::Undecided { .. } => false,
         }
@@ -47,7 +47,7 @@ impl Fate {
 impl fmt::Display for Fate {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Ended { status, said } => write!(f, "ended ({status}): {said}"),
+            Self::Ended { status, message } => write!(f, "ended ({status}): {message}"),
             Self::Quarantined { reason, remedy, took_part } => {
                 let late = if *took_part { ", having taken part" } else { "" };
                 write!(f, "is quarantined{late}: {reason}; {remedy}")
@@ -60,26 +60,26 @@ impl fmt::Display for Fate {
 
 /// Observes one node, starting before the node is started or the fault is injected.
 #[derive(Debug)]
-pub struct Look {
+pub struct NodeObserver {
     node: u64,
     /// The length of the node's log when observation began. Earlier output is ignored.
     log_bytes: usize,
     /// The peers' commit index when observation began. The node has caught up once it applies this index.
-    aim: u64,
+    target_index: u64,
 }
 
-impl Look {
+impl NodeObserver {
     pub async fn begin(bench: &mut Bench, node: u64) -> Self {
         let log_bytes = bench.cluster().log(node).len();
         let others: Vec<u64> = bench.cluster().running().into_iter().filter(|other| *other != node).collect();
-        let mut aim = 0;
+        let mut target_index = 0;
         for other in others {
             if let Ok(status) = bench.cluster().status(other).await {
-                aim = aim.max(status.commit_index);
+                target_index = target_index.max(status.commit_index);
             }
         }
-        assert!(aim > 0, "no other node says how far it is");
-        Self { node, log_bytes, aim }
+        assert!(target_index > 0, "no other node says how far it is");
+        Self { node, log_bytes, target_index }
     }
 
     /// Waits until a starting node exits, quarantines itself, or catches up.
@@ -87,7 +87,7 @@ impl Look {
         self.fate_when(bench, within, true).await
     }
 
-    /// Like [`Look::fate`], but for a node that is already serving and must stop, so serving does not end the
+    /// Like [`NodeObserver::fate`], but for a node that is already serving and must stop, so serving does not end the
     /// wait.
     pub async fn fate_of_serving(&self, bench: &mut Bench, within: Duration) -> Fate {
         self.fate_when(bench, within, false).await
@@ -98,18 +98,24 @@ impl Look {
         let mut seen = String::from("it never answered");
         loop {
             if let Some(status) = bench.cluster().ended(self.node, Duration::ZERO).await {
-                return Fate::Ended { status, said: last_error(&self.log(bench)) };
+                return Fate::Ended { status, message: last_error(&self.log(bench)) };
             }
             if let Ok(status) = bench.cluster().status(self.node).await {
                 if status.phase() == proto::NodePhase::Quarantined {
-                    let took_part = status.last_index >= self.aim;
+                    let took_part = status.last_index >= self.target_index;
                     return Fate::Quarantined { reason: status.reason, remedy: status.remedy, took_part };
                 }
-                let serves = status.phase() == proto::NodePhase::Serving && status.applied_index >= self.aim;
+                let serves =
+                    status.phase() == proto::NodePhase::Serving && status.applied_index >= self.target_index;
                 if serving_counts && serves {
                     return Fate::Serves;
                 }
-                seen = format!("{:?}, applied {} of {}", status.phase(), status.applied_index, self.aim);
+                seen = format!(
+                    "{:?}, applied {} of {}",
+                    status.phase(),
+                    status.applied_index,
+                    self.target_index
+                );
             }
             if Instant::now() > until {
                 return Fate::Undecided { seen };
@@ -142,8 +148,8 @@ fn last_error(log: &str) -> String {
         text.trim().chars().take(LINE_MAX).collect::<String>()
     };
     let lines: Vec<String> = log.lines().map(plain).filter(|line| !line.is_empty()).collect();
-    let tells = |line: &&String| line.contains("ERROR") || line.to_lowercase().contains("error");
-    lines.iter().rev().find(tells).or(lines.last()).cloned().unwrap_or_default()
+    let is_error = |line: &&String| line.contains("ERROR") || line.to_lowercase().contains("error");
+    lines.iter().rev().find(is_error).or(lines.last()).cloned().unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -153,9 +159,9 @@ mod tests {
 
     #[test]
     fn only_an_end_with_a_reason_is_a_stop() {
-        let ended = |code: i32, said: &str| Fate::Ended {
+        let ended = |code: i32, message: &str| Fate::Ended {
             status: ExitStatus::from_raw(code << 8),
-            said: said.into(),
+            message: message.into(),
         };
         assert!(ended(74, "ERROR the process ends").stopped());
         assert!(!ended(0, "ERROR the process ends").stopped(), "success is no stop");

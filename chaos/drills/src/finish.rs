@@ -6,7 +6,7 @@ use crate::load::record::{Acknowledged, Record};
 use crate::load::{Load, finals};
 use okno_checks::examine::examine;
 use okno_checks::history::{CaseSeen, Final, History};
-use okno_checks::invariants::{Invariant, Verdict};
+use okno_checks::invariants::{CheckResult, Invariant};
 use okno_checks::report::{DrillReport, Timeline};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ pub const RESIDENT_MAX: u64 = 512 << 20;
 /// The width of a timeline bucket.
 const BUCKET: Duration = Duration::from_millis(250);
 /// The maximum number of problems reported per invariant.
-const TOLD_MAX: usize = 4;
+const REPORTED_MAX: usize = 4;
 
 /// Stops the load, runs all final checks, and records the results.
 pub async fn checks(bench: &mut Bench, report: &mut DrillReport) {
@@ -30,35 +30,35 @@ pub async fn checks(bench: &mut Bench, report: &mut DrillReport) {
     bench.note("load ends");
     measure(bench, report, &record, ended);
     let settled = format!("{} settled under their own request ids", record.settled);
-    bench.verdicts.push(verdict(Invariant::UnknownResolves, &open, settled));
+    bench.results.push(verdict(Invariant::UnknownResolves, &open, settled));
 
     if let Some(watch) = bench.watch.take() {
-        bench.verdicts.push(watch.one_leader());
-        bench.verdicts.push(memory(&watch.resident_max()));
+        bench.results.push(watch.one_leader());
+        bench.results.push(memory(&watch.resident_max()));
         let most = watch.resident_max().into_values().max().unwrap_or(0);
-        bench.figure("resident_max_mib", (most >> 20) as f64);
-        bench.figure("terms", watch.terms().len() as f64);
+        bench.measure("resident_max_mib", (most >> 20) as f64);
+        bench.measure("terms", watch.terms().len() as f64);
     }
     let absent: Vec<u64> = bench.absent.keys().copied().collect();
     let cluster = bench.cluster.as_mut().expect("a load has a cluster");
     let nodes: Vec<u64> = cluster.running().into_iter().filter(|node| !absent.contains(node)).collect();
     let verdicts = compare(cluster, &nodes, &load, record, report).await;
-    bench.verdicts.extend(verdicts);
+    bench.results.extend(verdicts);
     let cluster = bench.cluster.as_mut().expect("as above");
-    let verdict = journals(cluster, &nodes).await;
-    bench.verdicts.push(verdict);
+    let verdict = verify_journals(cluster, &nodes).await;
+    bench.results.push(verdict);
 }
 
-fn verdict(id: Invariant, problems: &[String], fine: String) -> Verdict {
+fn verdict(id: Invariant, problems: &[String], fine: String) -> CheckResult {
     let held = problems.is_empty();
     let detail = if held {
         fine
     } else {
-        let more = problems.len().saturating_sub(TOLD_MAX);
-        let told = problems[..problems.len().min(TOLD_MAX)].join("; ");
-        if more == 0 { told } else { format!("{told}; and {more} more") }
+        let more = problems.len().saturating_sub(REPORTED_MAX);
+        let reported = problems[..problems.len().min(REPORTED_MAX)].join("; ");
+        if more == 0 { reported } else { format!("{reported}; and {more} more") }
     };
-    Verdict { id, held, detail }
+    CheckResult { id, held, detail }
 }
 
 /// Adds throughput, latency, downtime and error counts to the report.
@@ -71,11 +71,11 @@ fn measure(bench: &mut Bench, report: &mut DrillReport, record: &Record, ended: 
     let mut took: Vec<Duration> = record.acknowledged.iter().map(|write| write.ended - write.begun).collect();
     took.sort();
     if let (Some(median), Some(last)) = (took.get(took.len() / 2), took.last()) {
-        bench.figure("latency_median_ms", median.as_secs_f64() * 1e3);
-        bench.figure("latency_max_ms", last.as_secs_f64() * 1e3);
+        bench.measure("latency_median_ms", median.as_secs_f64() * 1e3);
+        bench.measure("latency_max_ms", last.as_secs_f64() * 1e3);
     }
-    bench.figure("retries", record.retries as f64);
-    bench.figure("unknown_settled", record.settled as f64);
+    bench.measure("retries", record.retries as f64);
+    bench.measure("unknown_settled", record.settled as f64);
 }
 
 fn timeline(bench: &Bench, writes: &[Acknowledged]) -> Timeline {
@@ -105,7 +105,7 @@ fn downtime(bench: &Bench, writes: &[Acknowledged], ended: Instant) -> Option<Du
     moments.windows(2).filter(|pair| pair[1] > first).map(|pair| pair[1] - pair[0]).max()
 }
 
-fn memory(resident: &BTreeMap<u64, u64>) -> Verdict {
+fn memory(resident: &BTreeMap<u64, u64>) -> CheckResult {
     let over: Vec<String> = resident
         .iter()
         .filter(|(_, bytes)| **bytes > RESIDENT_MAX)
@@ -127,7 +127,7 @@ async fn compare(
     load: &Load,
     record: Record,
     report: &mut DrillReport,
-) -> Vec<Verdict> {
+) -> Vec<CheckResult> {
     let mut verdicts = Vec::new();
     let mut problems = Vec::new();
     let mut found = Vec::new();
@@ -145,7 +145,7 @@ async fn compare(
         problems.push("no node is left to be asked".to_owned());
     }
     verdicts.push(verdict(Invariant::Acknowledged, &problems, format!("{} stores were read", found.len())));
-    let stale = strangers(&record.locals, &found);
+    let stale = invalid_local_reads(&record.locals, &found);
     let fine = format!("{} local reads were beginnings of what came to be", record.locals.len());
     verdicts.push(verdict(Invariant::StopsWhenWrong, &stale, fine));
     let alike = cluster.alike(nodes).await;
@@ -171,7 +171,7 @@ async fn compare(
 
 /// Returns the local reads that are not a prefix of the case's final state. Documents and steps are only ever
 /// appended, so every read must be one.
-fn strangers(locals: &[(u64, String, CaseSeen)], finals: &[Final]) -> Vec<String> {
+fn invalid_local_reads(locals: &[(u64, String, CaseSeen)], finals: &[Final]) -> Vec<String> {
     let Some(last) = finals.first() else { return Vec::new() };
     let mut problems = Vec::new();
     for (node, id, seen) in locals {
@@ -190,18 +190,18 @@ fn strangers(locals: &[(u64, String, CaseSeen)], finals: &[Final]) -> Vec<String
 /// Counts, for the report, the acknowledged documents that are missing or duplicated on any node.
 fn count(history: &History, report: &mut DrillReport) {
     use okno_checks::history::{Call, Entity, Outcome, Reply};
-    let mut told: BTreeMap<(&str, &str), u32> = BTreeMap::new();
+    let mut reported: BTreeMap<(&str, &str), u32> = BTreeMap::new();
     for operation in &history.operations {
         if let (Entity::Case(id), Call::AddDocument { reference, .. }) = (&operation.entity, &operation.call)
             && let Outcome::Done { reply: Reply::DocumentAdded { document }, .. } = &operation.outcome
         {
-            told.insert((id, reference), *document);
+            reported.insert((id, reference), *document);
         }
     }
     let mut lost = std::collections::BTreeSet::new();
     let mut twice = std::collections::BTreeSet::new();
     for node in &history.finals {
-        for ((id, reference), document) in &told {
+        for ((id, reference), document) in &reported {
             let documents = node.cases.get(*id).map_or(&[][..], |case| &case.documents);
             if !documents.iter().any(|(number, own)| number == document && own == reference) {
                 lost.insert((*id, *reference));
@@ -216,7 +216,7 @@ fn count(history: &History, report: &mut DrillReport) {
 }
 
 /// Stops the nodes and verifies their log, hash chain and rows on disk.
-async fn journals(cluster: &mut Cluster, nodes: &[u64]) -> Verdict {
+async fn verify_journals(cluster: &mut Cluster, nodes: &[u64]) -> CheckResult {
     let mut problems = Vec::new();
     for node in nodes {
         let status = cluster.terminate(*node).await;

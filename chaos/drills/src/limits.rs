@@ -21,16 +21,16 @@ impl Resource {
 
 /// Returns a process's current soft limit.
 pub fn limit(process: u32, resource: Resource) -> io::Result<u64> {
-    exchange(process, resource, None)
+    swap_limit(process, resource, None)
 }
 
 /// Sets a process's soft limit. The hard limit is unchanged, so the old value can be restored without root.
 pub fn set_limit(process: u32, resource: Resource, limit: u64) -> io::Result<()> {
-    exchange(process, resource, Some(limit)).map(drop)
+    swap_limit(process, resource, Some(limit)).map(drop)
 }
 
 #[allow(unsafe_code)]
-fn exchange(process: u32, resource: Resource, limit: Option<u64>) -> io::Result<u64> {
+fn swap_limit(process: u32, resource: Resource, limit: Option<u64>) -> io::Result<u64> {
     let process = libc::pid_t::try_from(process).map_err(io::Error::other)?;
     let mut old = libc::rlimit64 { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: with a null new limit, prlimit64(2) only writes the old one into `old`, which outlives the

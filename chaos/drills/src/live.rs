@@ -2,16 +2,16 @@
 //!
 //! The guards are, in order:
 //! - Every member must be serving, connected and caught up, so that a quorum survives the loss of one
-//!   ([`Live::check`]).
-//! - The operator must type the cluster's name ([`Live::confirm`]).
+//!   ([`LiveCluster::check`]).
+//! - The operator must type the cluster's name ([`LiveCluster::confirm`]).
 //! - Nothing is written except markers, which compare the members' rows and do not affect any office's work.
 //!
 //! Only then is leadership transferred or one node stopped. The node is stopped and restarted with the
 //! operator's own commands. The restart is attempted even if an earlier step of the drill failed.
 
 use crate::harness::POLL;
-use okno_checks::invariants::{Invariant, Verdict};
-use okno_checks::report::{DrillReport, Mark, Outcome};
+use okno_checks::invariants::{CheckResult, Invariant};
+use okno_checks::report::{DrillReport, Marker, Outcome};
 use okno_client::{CallOptions, Client, Context, Problem, v1 as proto};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -69,7 +69,7 @@ pub struct Commands {
 }
 
 /// A connection to a live cluster.
-pub struct Live {
+pub struct LiveCluster {
     client: Client,
     cluster: String,
     endpoints: usize,
@@ -77,7 +77,7 @@ pub struct Live {
 
 /// The state of the cluster before the drill.
 #[derive(Debug, Clone)]
-pub struct Facts {
+pub struct ClusterState {
     pub leader: u64,
     pub term: u64,
     pub members: BTreeSet<u64>,
@@ -88,7 +88,7 @@ pub struct Facts {
 /// Proof that the operator typed the confirmation.
 pub struct Confirmed(());
 
-impl Live {
+impl LiveCluster {
     /// Opens a cluster from an `oknoctl` context file, which must be an administrator's.
     pub fn open(context: &Path) -> Result<Self, LiveError> {
         let settings = Context::load(context)?.settings()?;
@@ -121,7 +121,7 @@ impl Live {
     }
 
     /// Checks that a quorum would survive the loss of one node now. The error names the obstacle.
-    pub async fn check(&self) -> Result<Facts, LiveError> {
+    pub async fn check(&self) -> Result<ClusterState, LiveError> {
         let stop = |text: String| Err(LiveError::Unsafe(text));
         let mut seen = BTreeMap::new();
         for endpoint in 0..self.endpoints {
@@ -163,7 +163,7 @@ impl Live {
             }
         }
         let at = seen.into_iter().map(|(node, (endpoint, _))| (node, endpoint)).collect();
-        Ok(Facts { leader, term, members, at })
+        Ok(ClusterState { leader, term, members, at })
     }
 
     /// Runs a drill after repeating the safety check.
@@ -177,20 +177,20 @@ impl Live {
             return Err(LiveError::Unknown(name.to_owned()));
         };
         let facts = self.check().await?;
-        let mut course = Course::begin(self, name, about);
+        let mut run_state = LiveRun::begin(self, name, about);
         let outcome = match (*name, commands) {
-            ("leader-transfer", _) => self.transfer(&facts, &mut course).await,
-            (_, Some(commands)) => self.stop_one(&facts, commands, &mut course).await,
+            ("leader-transfer", _) => self.transfer(&facts, &mut run_state).await,
+            (_, Some(commands)) => self.stop_one(&facts, commands, &mut run_state).await,
             (_, None) => return Err(LiveError::Commands),
         };
-        Ok(course.end(self, outcome, &facts).await)
+        Ok(run_state.end(self, outcome, &facts).await)
     }
 
     /// Transfers leadership to a follower and back.
-    async fn transfer(&self, facts: &Facts, course: &mut Course) -> Result<(), String> {
+    async fn transfer(&self, facts: &ClusterState, run_state: &mut LiveRun) -> Result<(), String> {
         let follower = *facts.members.iter().find(|node| **node != facts.leader).ok_or("no follower")?;
         for to in [follower, facts.leader] {
-            let mark = course.mark(format!("leadership goes to node {to}"));
+            let mark = run_state.mark(format!("leadership goes to node {to}"));
             let began = Instant::now();
             let request = proto::TransferLeaderRequest { meta: None, to };
             let options = CallOptions { deadline: Some(TRANSFER_WITHIN), ..CallOptions::default() };
@@ -200,22 +200,27 @@ impl Live {
                 (status.leader == to && status.role() == proto::MemberRole::Leader).then_some(())
             });
             led.await.ok_or_else(|| format!("node {to} did not lead within {TRANSFER_WITHIN:?}"))?;
-            course.over(mark);
-            course.report.injected.entry("leader-transfer".into()).and_modify(|n| *n += 1).or_insert(1);
+            run_state.over(mark);
+            run_state.report.injected.entry("leader-transfer".into()).and_modify(|n| *n += 1).or_insert(1);
             let took = began.elapsed().as_secs_f64() * 1e3;
-            course.report.figures.insert(format!("transfer_to_node_{to}_ms"), took);
+            run_state.report.figures.insert(format!("transfer_to_node_{to}_ms"), took);
         }
         Ok(())
     }
 
     /// Stops a follower, waits, and restarts it even if an earlier step failed.
-    async fn stop_one(&self, facts: &Facts, commands: &Commands, course: &mut Course) -> Result<(), String> {
+    async fn stop_one(
+        &self,
+        facts: &ClusterState,
+        commands: &Commands,
+        run_state: &mut LiveRun,
+    ) -> Result<(), String> {
         let node = *facts.members.iter().rev().find(|node| **node != facts.leader).ok_or("no follower")?;
-        let mark = course.mark(format!("node {node} is stopped"));
+        let mark = run_state.mark(format!("node {node} is stopped"));
         let began = Instant::now();
-        let stopped = self.stop_and_look(facts, node, commands, course).await;
+        let stopped = self.stop_and_wait(facts, node, commands, run_state).await;
         let started = run_command(&commands.start, node).await;
-        course.mark(format!("node {node} is started"));
+        run_state.mark(format!("node {node} is started"));
         let back = self
             .wait(BACK_WITHIN, async || {
                 let status = self.status(facts.at[&node]).await.ok()?;
@@ -226,37 +231,37 @@ impl Live {
                     .then_some(())
             })
             .await;
-        course.over(mark);
+        run_state.over(mark);
         stopped?;
         started?;
         back.ok_or_else(|| {
             format!("node {node} was not back within {BACK_WITHIN:?}: start it, and look at its log")
         })?;
-        course.report.redundancy_ms = Some(millis(began.elapsed()));
+        run_state.report.redundancy_ms = Some(millis(began.elapsed()));
         Ok(())
     }
 
-    async fn stop_and_look(
+    async fn stop_and_wait(
         &self,
-        facts: &Facts,
+        facts: &ClusterState,
         node: u64,
         commands: &Commands,
-        course: &mut Course,
+        run_state: &mut LiveRun,
     ) -> Result<(), String> {
         run_command(&commands.stop, node).await?;
         let gone = self
             .wait(STOPPED_WITHIN, async || self.status(facts.at[&node]).await.is_err().then_some(()))
             .await;
         gone.ok_or_else(|| format!("node {node} still answers after the stop command"))?;
-        course.report.injected.insert("stopped-node".into(), 1);
+        run_state.report.injected.insert("stopped-node".into(), 1);
         tokio::time::sleep(AWAY).await;
         Ok(())
     }
 
-    async fn wait<T>(&self, within: Duration, mut ask: impl AsyncFnMut() -> Option<T>) -> Option<T> {
+    async fn wait<T>(&self, within: Duration, mut poll: impl AsyncFnMut() -> Option<T>) -> Option<T> {
         let until = Instant::now() + within;
         loop {
-            if let Some(found) = ask().await {
+            if let Some(found) = poll().await {
                 return Some(found);
             }
             if Instant::now() > until {
@@ -267,7 +272,7 @@ impl Live {
     }
 
     /// Commits a marker and compares all members' row digests at it.
-    async fn alike(&self, facts: &Facts) -> Result<String, String> {
+    async fn compare_members(&self, facts: &ClusterState) -> Result<String, String> {
         let placed = self.client.call(proto::PlaceMarkerRequest { meta: None }).await;
         let marker = placed.map_err(|error| format!("no marker: {error}"))?.response.marker_index;
         let digests = self
@@ -324,15 +329,15 @@ struct Probes {
 }
 
 /// One run of a live drill: its background probes and its report.
-struct Course {
+struct LiveRun {
     began: Instant,
     report: DrillReport,
     probes: Arc<Mutex<Probes>>,
     tasks: Vec<JoinHandle<()>>,
 }
 
-impl Course {
-    fn begin(live: &Live, name: &str, about: &str) -> Self {
+impl LiveRun {
+    fn begin(live: &LiveCluster, name: &str, about: &str) -> Self {
         let probes = Arc::new(Mutex::new(Probes::default()));
         let reads = tokio::spawn(probe(live.client.clone(), Arc::clone(&probes)));
         let watch = tokio::spawn(watch(live.client.clone(), live.endpoints, Arc::clone(&probes)));
@@ -348,7 +353,7 @@ impl Course {
 
     fn mark(&mut self, what: String) -> usize {
         let at_ms = millis(self.began.elapsed());
-        self.report.timeline.marks.push(Mark { at_ms, what, until_ms: None });
+        self.report.timeline.marks.push(Marker { at_ms, what, until_ms: None });
         self.report.timeline.marks.len() - 1
     }
 
@@ -356,7 +361,12 @@ impl Course {
         self.report.timeline.marks[mark].until_ms = Some(millis(self.began.elapsed()));
     }
 
-    async fn end(mut self, live: &Live, outcome: Result<(), String>, facts: &Facts) -> DrillReport {
+    async fn end(
+        mut self,
+        live: &LiveCluster,
+        outcome: Result<(), String>,
+        facts: &ClusterState,
+    ) -> DrillReport {
         let mut problems: Vec<String> = outcome.err().into_iter().collect();
         let served = live
             .wait(TRANSFER_WITHIN, async || {
@@ -365,20 +375,24 @@ impl Course {
             })
             .await
             .is_some();
-        let alike = live.alike(facts).await;
+        let compare_members = live.compare_members(facts).await;
         for task in &self.tasks {
             task.abort();
         }
         let probes = std::mem::take(&mut *lock(&self.probes));
         let report = &mut self.report;
-        let verdict = |id, held, detail: String| Verdict { id, held, detail };
+        let verdict = |id, held, detail: String| CheckResult { id, held, detail };
         let answered = format!("{} linearizable reads were answered meanwhile", probes.answered.len());
         report.invariants.push(verdict(Invariant::Progress, served, answered));
-        let doubled = probes.leaders.values().all(|leaders| leaders.len() == 1);
+        let one_leader = probes.leaders.values().all(|leaders| leaders.len() == 1);
         let terms = format!("leaders by term: {:?}", probes.leaders);
-        report.invariants.push(verdict(Invariant::OneLeader, doubled, terms));
-        let same = alike.is_ok();
-        report.invariants.push(verdict(Invariant::SameState, same, alike.unwrap_or_else(|problem| problem)));
+        report.invariants.push(verdict(Invariant::OneLeader, one_leader, terms));
+        let same = compare_members.is_ok();
+        report.invariants.push(verdict(
+            Invariant::SameState,
+            same,
+            compare_members.unwrap_or_else(|problem| problem),
+        ));
         for broken in report.invariants.iter().filter(|verdict| !verdict.held) {
             problems.push(format!("{} is broken: {}", broken.id.id(), broken.detail));
         }

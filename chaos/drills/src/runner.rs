@@ -10,7 +10,7 @@ use crate::drill::Drill;
 use crate::harness::cluster;
 use crate::{Options, cleanup, finish};
 use futures::FutureExt;
-use okno_checks::invariants::{Invariant, Verdict};
+use okno_checks::invariants::{CheckResult, Invariant};
 use okno_checks::report::{DrillReport, Outcome};
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -44,7 +44,7 @@ impl std::fmt::Debug for Drill {
 }
 
 /// Runs the drills in order, blocking until they finish. A signal triggers cleanup and exits the program.
-pub fn run(drills: &[&Drill], options: &Options, mut tell: impl FnMut(Progress<'_>)) -> Vec<DrillReport> {
+pub fn run(drills: &[&Drill], options: &Options, mut notify: impl FnMut(Progress<'_>)) -> Vec<DrillReport> {
     cleanup::on_signals();
     if let Some(folder) = &options.bin_dir {
         cluster::use_binaries_of(folder);
@@ -52,16 +52,16 @@ pub fn run(drills: &[&Drill], options: &Options, mut tell: impl FnMut(Progress<'
     let missing: Vec<Vec<String>> = drills.iter().map(|drill| drill.missing()).collect();
     for (drill, missing) in drills.iter().zip(&missing) {
         if !missing.is_empty() {
-            tell(Progress::Missing { drill, missing });
+            notify(Progress::Missing { drill, missing });
         }
     }
     let mut reports = Vec::new();
     for (number, (drill, missing)) in (1..).zip(drills.iter().zip(&missing)) {
         let report = if missing.is_empty() {
-            tell(Progress::Begins { drill, number, of: drills.len() });
+            notify(Progress::Begins { drill, number, of: drills.len() });
             // Wait for any other cluster on this host first, so that the wait does not count against the
             // drill.
-            drop(cluster::alone());
+            drop(cluster::exclusive_lock());
             run_one(drill, options)
         } else {
             let mut report = blank(drill, options);
@@ -69,7 +69,7 @@ pub fn run(drills: &[&Drill], options: &Options, mut tell: impl FnMut(Progress<'
             report.explanation = format!("not run: {}", missing.join("; "));
             report
         };
-        tell(Progress::Ended { report: &report });
+        notify(Progress::Ended { report: &report });
         reports.push(report);
     }
     reports
@@ -91,7 +91,7 @@ fn run_one(drill: &Drill, options: &Options) -> DrillReport {
         .expect("a runtime can be made");
     let mut bench = Bench::new(options.clone());
     let limit = DRILL_WITHIN + options.wait;
-    let course = async {
+    let procedure = async {
         let run = AssertUnwindSafe((drill.run)(&mut bench)).catch_unwind();
         match tokio::time::timeout(limit, run).await {
             Ok(Ok(())) => {}
@@ -104,7 +104,7 @@ fn run_one(drill: &Drill, options: &Options) -> DrillReport {
             problems.push(format!("the final checks could not be made: {}", text_of(&*panic)));
         }
     };
-    runtime.block_on(course);
+    runtime.block_on(procedure);
     conclude(&bench, &mut report, problems);
     let dropped = std::panic::catch_unwind(AssertUnwindSafe(|| {
         let _context = runtime.enter();
@@ -122,10 +122,10 @@ fn run_one(drill: &Drill, options: &Options) -> DrillReport {
 /// Copies the bench's observations into the report and decides whether the drill passed.
 fn conclude(bench: &Bench, report: &mut DrillReport, mut problems: Vec<String>) {
     report.injected.clone_from(&bench.injected);
-    report.figures.extend(bench.figures.clone());
+    report.figures.extend(bench.measurements.clone());
     report.redundancy_ms = bench.redundancy.map(|took| u64::try_from(took.as_millis()).unwrap_or(u64::MAX));
     report.timeline.marks.clone_from(&bench.marks);
-    report.invariants = merged(&bench.verdicts);
+    report.invariants = merged(&bench.results);
     if bench.injected.is_empty() {
         problems.push("no fault was injected".to_owned());
     }
@@ -146,10 +146,10 @@ fn conclude(bench: &Bench, report: &mut DrillReport, mut problems: Vec<String>) 
 }
 
 /// Merges the results into one per invariant, which holds only if all its checks passed.
-fn merged(verdicts: &[Verdict]) -> Vec<Verdict> {
-    let mut by_id: BTreeMap<Invariant, Verdict> = BTreeMap::new();
+fn merged(verdicts: &[CheckResult]) -> Vec<CheckResult> {
+    let mut by_id: BTreeMap<Invariant, CheckResult> = BTreeMap::new();
     for verdict in verdicts {
-        let entry = by_id.entry(verdict.id).or_insert_with(|| Verdict {
+        let entry = by_id.entry(verdict.id).or_insert_with(|| CheckResult {
             id: verdict.id,
             held: true,
             detail: String::new(),
@@ -196,7 +196,7 @@ mod tests {
         let report = run_alone(&drill(|bench| {
             Box::pin(async move {
                 bench.injected("fault", 1);
-                bench.keep(cleanup::register("a mount", || CLEANED.store(true, Ordering::SeqCst)));
+                bench.retain(cleanup::register("a mount", || CLEANED.store(true, Ordering::SeqCst)));
                 panic!("the leader was not replaced");
             })
         }));

@@ -6,11 +6,11 @@ use std::process::{Command, Stdio};
 /// Runs a program and returns its standard output. Panics with its standard error on failure, since the drill
 /// cannot continue.
 pub fn run<S: AsRef<OsStr>>(program: &str, arguments: impl IntoIterator<Item = S>) -> String {
-    attempt(program, arguments).unwrap_or_else(|why| panic!("{why}"))
+    try_run(program, arguments).unwrap_or_else(|why| panic!("{why}"))
 }
 
 /// Like [`run`], but returns the error instead of panicking. Used for cleanup.
-pub fn attempt<S: AsRef<OsStr>>(
+pub fn try_run<S: AsRef<OsStr>>(
     program: &str,
     arguments: impl IntoIterator<Item = S>,
 ) -> Result<String, String> {
@@ -19,12 +19,12 @@ pub fn attempt<S: AsRef<OsStr>>(
     // A user's `PATH` may omit the system directories.
     let path = std::env::var("PATH").unwrap_or_default();
     command.env("PATH", format!("{path}:/usr/sbin:/sbin"));
-    let shown = format!("{command:?}");
-    let output = command.output().map_err(|error| format!("{shown}: {error}"))?;
+    let command_line = format!("{command:?}");
+    let output = command.output().map_err(|error| format!("{command_line}: {error}"))?;
     if output.status.success() {
         Ok(String::from_utf8_lossy(&output.stdout).into_owned())
     } else {
         let errors = String::from_utf8_lossy(&output.stderr);
-        Err(format!("{shown}: {}: {}", output.status, errors.trim()))
+        Err(format!("{command_line}: {}: {}", output.status, errors.trim()))
     }
 }

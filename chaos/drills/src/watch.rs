@@ -4,7 +4,7 @@ use crate::harness::cluster::{CATCH_UP_WITHIN, Cluster};
 use crate::harness::desk::Desk;
 use crate::harness::{POLL, in_time};
 use crate::limits;
-use okno_checks::invariants::{Invariant, Verdict};
+use okno_checks::invariants::{CheckResult, Invariant};
 use okno_client::v1 as proto;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -37,7 +37,7 @@ impl Watch {
             let seen = Arc::clone(&seen);
             tasks.push(tokio::spawn(async move {
                 loop {
-                    look(node, &desk, &processes, &seen).await;
+                    poll_node(node, &desk, &processes, &seen).await;
                     tokio::time::sleep(EVERY).await;
                 }
             }));
@@ -49,7 +49,7 @@ impl Watch {
         self.seen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn one_leader(&self) -> Verdict {
+    pub fn one_leader(&self) -> CheckResult {
         let seen = self.seen();
         let doubled: Vec<String> = seen
             .leaders
@@ -62,7 +62,7 @@ impl Watch {
         } else {
             doubled.join("; ")
         };
-        Verdict { id: Invariant::OneLeader, held: doubled.is_empty() && !seen.leaders.is_empty(), detail }
+        CheckResult { id: Invariant::OneLeader, held: doubled.is_empty() && !seen.leaders.is_empty(), detail }
     }
 
     pub fn terms(&self) -> Vec<u64> {
@@ -83,7 +83,7 @@ impl Drop for Watch {
     }
 }
 
-async fn look(node: u64, desk: &Desk, processes: &Mutex<BTreeMap<u64, u32>>, seen: &Mutex<Seen>) {
+async fn poll_node(node: u64, desk: &Desk, processes: &Mutex<BTreeMap<u64, u32>>, seen: &Mutex<Seen>) {
     let process = processes.lock().unwrap_or_else(PoisonError::into_inner).get(&node).copied();
     let Some(process) = process else { return };
     let resident = limits::resident(process);
@@ -104,7 +104,7 @@ async fn look(node: u64, desk: &Desk, processes: &Mutex<BTreeMap<u64, u32>>, see
 /// Waits until all the given nodes are serving and have applied what the leader had committed at the time of
 /// the call.
 pub async fn caught_up(cluster: &Cluster, nodes: &[u64]) {
-    let aim = loop {
+    let target_index = loop {
         let mut best = None;
         for node in nodes {
             if let Ok(status) = cluster.status(*node).await
@@ -123,7 +123,7 @@ pub async fn caught_up(cluster: &Cluster, nodes: &[u64]) {
             if let Ok(status) = cluster.status(*node).await
                 && status.phase() == proto::NodePhase::Serving
                 && status.leader != 0
-                && status.applied_index >= aim
+                && status.applied_index >= target_index
             {
                 break;
             }

@@ -37,9 +37,9 @@ fn main() {
             report.operations,
             report.outcomes,
             report.injected,
-            report.figures
+            report.stats
         );
-        for verdict in &report.verdicts {
+        for verdict in &report.results {
             println!(
                 "{} {}: {}",
                 if verdict.held { "held  " } else { "BROKEN" },
@@ -69,9 +69,9 @@ fn main() {
     );
     println!(
         "injected {:?}\nfigures {:?}\n{:?}\npeaks {:?}\nheld {:?}",
-        report.injected, report.figures, report.facts, report.peaks, report.held
+        report.injected, report.stats, report.facts, report.peaks, report.held
     );
-    println!("failures {} lacks {:?}", report.failures, report.lacks);
+    println!("failures {} lacks {:?}", report.failures, report.gaps);
     for failed in report.failed.iter().take(40) {
         println!("  {} -> {}: {}", failed.config, failed.failure.id(), failed.failure.detail);
     }

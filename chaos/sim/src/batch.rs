@@ -2,7 +2,7 @@
 
 use crate::{
     config::{Config, Kind},
-    monitor::Figures,
+    monitor::Stats,
     run::{Failure, Run, RunReport},
     services::Facts,
 };
@@ -26,7 +26,7 @@ const OFFICES_FROM_RUNS: u64 = 60;
 
 /// The minimum number of runs from which a batch must have seen the rare events (one in several hundred
 /// runs).
-const SELDOM_FROM_RUNS: u64 = 2_000;
+const RARE_FROM_RUNS: u64 = 2_000;
 
 #[derive(Debug, Clone)]
 pub struct BatchConfig {
@@ -59,7 +59,7 @@ pub struct BatchReport {
     pub kinds: BTreeSet<Kind>,
     /// The number of runs in which each invariant was checked and held.
     pub held: BTreeMap<Invariant, u64>,
-    pub figures: Figures,
+    pub stats: Stats,
     /// Event counts for halls, channels and offices.
     pub facts: Facts,
     /// The highest size seen and the limit of each bounded resource, by name.
@@ -68,7 +68,7 @@ pub struct BatchReport {
     pub failed: Vec<Failed>,
     pub failures: u64,
     /// Coverage gaps: descriptions of what should have happened in the batch but did not.
-    pub lacks: Vec<String>,
+    pub gaps: Vec<String>,
     /// The step count of the shortest run.
     pub steps_min: u64,
 }
@@ -76,7 +76,7 @@ pub struct BatchReport {
 impl BatchReport {
     /// Returns true if every invariant held in every run and the batch has no coverage gaps.
     pub fn held(&self) -> bool {
-        self.failures == 0 && self.lacks.is_empty()
+        self.failures == 0 && self.gaps.is_empty()
     }
 
     fn add(&mut self, report: RunReport) {
@@ -91,7 +91,7 @@ impl BatchReport {
         for (kind, count) in report.injected {
             *self.injected.entry(kind).or_default() += count;
         }
-        for verdict in report.verdicts.iter().filter(|verdict| verdict.held) {
+        for verdict in report.results.iter().filter(|verdict| verdict.held) {
             *self.held.entry(verdict.id).or_default() += 1;
         }
         for (name, value, bound) in report.peaks {
@@ -100,7 +100,7 @@ impl BatchReport {
                 *peak = (value, bound);
             }
         }
-        self.figures.add(&report.figures);
+        self.stats.add(&report.stats);
         self.facts.hall.add(&report.facts.hall);
         self.facts.exchange.add(&report.facts.exchange);
         self.facts.office.add(&report.facts.office);
@@ -132,7 +132,7 @@ impl BatchReport {
         for (id, count) in other.held {
             *self.held.entry(id).or_default() += count;
         }
-        self.figures.add(&other.figures);
+        self.stats.add(&other.stats);
         self.facts.hall.add(&other.facts.hall);
         self.facts.exchange.add(&other.facts.exchange);
         self.facts.office.add(&other.facts.office);
@@ -147,18 +147,18 @@ impl BatchReport {
         self.failed.sort_by_key(|failed| failed.config.seed);
         self.failed.truncate(FAILURES_MAX);
         self.kinds.extend(other.kinds);
-        self.lacks = self.lacking();
+        self.gaps = self.coverage_gaps();
     }
 
     /// Returns the coverage gaps: faults never injected, events never seen, or too few successful operations.
-    fn lacking(&self) -> Vec<String> {
-        let mut lacks = Vec::new();
+    fn coverage_gaps(&self) -> Vec<String> {
+        let mut gaps = Vec::new();
         let office = &self.facts.office;
         if office.runs >= OFFICES_FROM_RUNS {
             let missing =
                 self.kinds.iter().filter(|kind| kind.is_of_office() && !self.injected.contains_key(kind));
             let seen = [
-                ("receipts given alone", office.receipts_alone),
+                ("receipts given alone", office.receipts_offline),
                 ("requests on both sides", office.crossed),
                 ("tasks", office.tasks),
             ];
@@ -166,7 +166,7 @@ impl BatchReport {
             let never: Vec<&str> =
                 missing.map(|kind| kind.id()).chain(unseen.map(|(what, _)| *what)).collect();
             if !never.is_empty() {
-                lacks.push(format!("never in an office: {}", never.join(", ")));
+                gaps.push(format!("never in an office: {}", never.join(", ")));
             }
         }
         if self.runs - office.runs >= KINDS_FROM_RUNS * 3 / 4 && self.runs >= KINDS_FROM_RUNS {
@@ -177,7 +177,7 @@ impl BatchReport {
                 .map(|kind| kind.id())
                 .collect();
             if !missing.is_empty() {
-                lacks.push(format!("kinds that never happened: {}", missing.join(", ")));
+                gaps.push(format!("kinds that never happened: {}", missing.join(", ")));
             }
             let (hall, exchange) = (&self.facts.hall, &self.facts.exchange);
             let seen = [
@@ -187,11 +187,11 @@ impl BatchReport {
                 ("strangers who spoke for one", hall.foreign),
                 ("deliveries that lapsed", exchange.lapsed),
                 ("messages buried", exchange.buried),
-                ("files committed", self.figures.files_stored),
-                ("files fetched by a member", self.figures.files_fetched),
-                ("files removed", self.figures.files_removed),
-                ("copies of files dropped", self.figures.files_dropped),
-                ("copies of files lost unsynced", self.figures.files_unsynced),
+                ("files committed", self.stats.files_stored),
+                ("files fetched by a member", self.stats.files_fetched),
+                ("files removed", self.stats.files_removed),
+                ("copies of files dropped", self.stats.files_dropped),
+                ("copies of files lost unsynced", self.stats.files_unsynced),
                 ("old tokens", exchange.old_tokens),
                 ("deliveries that lapsed unheard", exchange.unheard),
                 ("deliveries that lapsed overdue", exchange.overdue),
@@ -199,23 +199,23 @@ impl BatchReport {
                 ("requests within requests that were answered", exchange.within_answered),
                 ("requests within requests that expired", exchange.within_expired),
             ];
-            let seldom = [
+            let rare = [
                 ("deliveries of a connector that said goodbye", exchange.gone),
                 ("requests as deep as they may lie", exchange.deepest / 3),
                 ("asks beyond a bound", exchange.impossible),
             ];
-            let seldom = seldom.iter().filter(|_| self.runs >= SELDOM_FROM_RUNS);
+            let rare = rare.iter().filter(|_| self.runs >= RARE_FROM_RUNS);
             let unseen: Vec<&str> =
-                seen.iter().chain(seldom).filter(|(_, n)| *n == 0).map(|(what, _)| *what).collect();
+                seen.iter().chain(rare).filter(|(_, n)| *n == 0).map(|(what, _)| *what).collect();
             if self.kinds.len() == Kind::ALL.len() && !unseen.is_empty() {
-                lacks.push(format!("never seen: {}", unseen.join(", ")));
+                gaps.push(format!("never seen: {}", unseen.join(", ")));
             }
         }
         let done = self.outcomes.get("done").copied().unwrap_or(0);
         if self.operations > 0 && (done as f64) < SUCCEEDED_MIN * self.operations as f64 {
-            lacks.push(format!("only {done} of {} operations succeeded", self.operations));
+            gaps.push(format!("only {done} of {} operations succeeded", self.operations));
         }
-        lacks
+        gaps
     }
 }
 
@@ -247,6 +247,6 @@ pub fn batch(config: &BatchConfig, progress: impl Fn(u64) + Sync) -> BatchReport
     });
     let mut total = total.into_inner();
     total.kinds = config.run.kinds.clone();
-    total.lacks = total.lacking();
+    total.gaps = total.coverage_gaps();
     total
 }

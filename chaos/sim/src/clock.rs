@@ -32,9 +32,9 @@ impl Clock {
         now_us.saturating_add_signed(self.gained(now_us))
     }
 
-    /// Returns wall time. `together_ms` is the amount by which all clocks in the world have jumped together.
-    pub fn wall_ms(&self, now_us: u64, together_ms: i64) -> i64 {
-        let true_ms = START_MS + i64::try_from(now_us / 1_000).unwrap_or(i64::MAX) + together_ms;
+    /// Returns wall time. `global_jump_ms` is the amount by which all clocks in the world have jumped together.
+    pub fn wall_ms(&self, now_us: u64, global_jump_ms: i64) -> i64 {
+        let true_ms = START_MS + i64::try_from(now_us / 1_000).unwrap_or(i64::MAX) + global_jump_ms;
         true_ms + self.offset_ms + self.gained(now_us) / 1_000
     }
 
@@ -51,7 +51,7 @@ impl Clock {
 
     /// Corrects the wall clock and stops the drift, as time synchronisation does. The monotonic clock retains
     /// its accumulated drift.
-    pub fn mend(&mut self, now_us: u64) {
+    pub fn correct(&mut self, now_us: u64) {
         self.set_drift(now_us, 0);
         self.offset_ms = -self.gained_us / 1_000;
     }
@@ -70,7 +70,7 @@ mod tests {
         assert_eq!(clock.mono_us(3_000_000), 3_000_000);
         clock.offset_ms = -5_000;
         assert_eq!(clock.wall_ms(3_000_000, 0), START_MS + 3_000 - 5_000);
-        clock.mend(2_500_000);
+        clock.correct(2_500_000);
         assert_eq!(clock.error_ms(9_000_000), 0);
         assert_eq!(clock.wall_ms(9_000_000, 60_000), START_MS + 9_000 + 60_000);
     }

@@ -262,7 +262,7 @@ impl FromStr for Config {
                 "nodes" => config.nodes = Some(count()?),
                 "clients" => config.clients = Some(count()?),
                 "office" => config.office = Some(number()? != 0),
-                "kinds" => config.kinds = kinds_of(value)?,
+                "kinds" => config.kinds = parse_kinds(value)?,
                 "mutant" => {
                     let found = Mutant::ALL.iter().copied().find(|mutant| mutant.name() == value);
                     config.mutant =
@@ -276,7 +276,7 @@ impl FromStr for Config {
 }
 
 /// Parses a set of fault kinds: `all`, `none`, or comma-separated ids.
-pub fn kinds_of(text: &str) -> Result<BTreeSet<Kind>, ConfigError> {
+pub fn parse_kinds(text: &str) -> Result<BTreeSet<Kind>, ConfigError> {
     match text {
         "all" => Ok(Kind::ALL.iter().copied().collect()),
         "none" => Ok(BTreeSet::new()),

@@ -4,11 +4,11 @@
 use crate::{
     clock::START_MS,
     config::Kind,
-    monitor::Watch,
+    monitor::Monitor,
     net::Net,
-    office::Told,
-    params::Tune,
-    queue::{Queue, To, What},
+    office::TaggedResult,
+    params::Params,
+    queue::{Queue, Recipient, SimEvent},
     trace::Trace,
 };
 use okno_checks::invariants::Invariant;
@@ -44,7 +44,7 @@ impl Streams {
 
 /// How a process ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
+pub enum ExitKind {
     /// The process was killed or exited. The operating system retains its writes.
     Killed,
     /// The host lost power. Any suffix of the unsynced writes may be lost.
@@ -57,7 +57,7 @@ pub enum End {
 #[derive(Debug)]
 pub struct Exit {
     pub node: usize,
-    pub how: End,
+    pub how: ExitKind,
     pub reason: String,
     /// True if an injected fault explains the exit. Otherwise the exit is a bug in the product.
     pub expected: bool,
@@ -70,12 +70,12 @@ pub struct Core {
     pub rng: Streams,
     pub net: Net,
     pub trace: Trace,
-    pub watch: Watch,
-    pub tune: Tune,
+    pub watch: Monitor,
+    pub tune: Params,
     /// The boot number of each node's running process, or `None` if the node is down.
     pub boots: Vec<Option<u32>>,
     /// The amount by which all clocks have jumped forward together.
-    pub together_ms: i64,
+    pub global_jump_ms: i64,
     pub injected: BTreeMap<Kind, u64>,
     pub exits: Vec<Exit>,
     /// The time until which each node is starved of CPU.
@@ -98,7 +98,7 @@ pub struct Core {
     /// The id of the current cluster: the initial one, or the one created from it by forced recovery.
     pub cluster: Uuid,
     /// The cluster id in each host's `identity` file.
-    pub of: Vec<Uuid>,
+    pub cluster_of: Vec<Uuid>,
     /// True for each host whose data was deleted and reinitialised under the old node id.
     pub wiped: Vec<bool>,
     /// The most recent member table that any node has applied.
@@ -107,7 +107,7 @@ pub struct Core {
     pub promoted: Vec<(usize, u64)>,
     /// The results that nodes produced during the current event for requests of [`crate::office`], by request
     /// tag.
-    pub told: Vec<(u64, Told)>,
+    pub office_results: Vec<(u64, TaggedResult)>,
     next_id: u64,
 }
 
@@ -117,17 +117,17 @@ pub const CLOCK_GOOD_MS: i64 = 300;
 pub const DRIFT_MAX_PPM: i64 = 200_000;
 
 impl Core {
-    pub fn new(seed: u64, nodes: usize, clients: usize, tune: Tune, readable: bool) -> Self {
+    pub fn new(seed: u64, nodes: usize, clients: usize, tune: Params, readable: bool) -> Self {
         Self {
             now: 0,
             queue: Queue::default(),
             rng: Streams::new(seed),
             net: Net::new(nodes, clients),
             trace: Trace::new(readable),
-            watch: Watch::default(),
+            watch: Monitor::default(),
             tune,
             boots: vec![None; nodes],
-            together_ms: 0,
+            global_jump_ms: 0,
             injected: BTreeMap::new(),
             exits: Vec::new(),
             starved_until: vec![0; nodes],
@@ -139,11 +139,11 @@ impl Core {
             outcomes: BTreeMap::new(),
             retention: (Retention { tail: 10_000, bytes_max: 4 << 30 }, 600_000),
             cluster: Uuid::nil(),
-            of: vec![Uuid::nil(); nodes],
+            cluster_of: vec![Uuid::nil(); nodes],
             wiped: vec![false; nodes],
             table: Arc::default(),
             promoted: Vec::new(),
-            told: Vec::new(),
+            office_results: Vec::new(),
             next_id: 1,
         }
     }
@@ -170,8 +170,8 @@ impl Core {
         }
     }
 
-    pub fn at_node(&mut self, node: usize, boot: u32, after_us: u64, what: What) {
-        self.queue.push(self.now + after_us, To::Node { node, boot }, what);
+    pub fn at_node(&mut self, node: usize, boot: u32, after_us: u64, what: SimEvent) {
+        self.queue.push(self.now + after_us, Recipient::Node { node, boot }, what);
     }
 
     /// Returns the host indexes of the voters.
@@ -181,13 +181,13 @@ impl Core {
 
     /// Records that a node applied a member table.
     pub fn members(&mut self, node: usize, table: &Arc<MemberTable>) {
-        if self.of[node] == self.cluster && table.changed_index >= self.table.changed_index {
+        if self.cluster_of[node] == self.cluster && table.changed_index >= self.table.changed_index {
             self.table = table.clone();
         }
     }
 
     pub fn true_ms(&self) -> i64 {
-        START_MS + i64::try_from(self.now / 1_000).unwrap_or(i64::MAX) + self.together_ms
+        START_MS + i64::try_from(self.now / 1_000).unwrap_or(i64::MAX) + self.global_jump_ms
     }
 
     pub fn bad_clocks(&self) -> usize {
@@ -220,61 +220,61 @@ impl Core {
     // The following methods check what a node reports about itself and its peers.
 
     pub fn watch_quarantine(&mut self, node: usize, damaged: bool, reason: &str) {
-        if self.trace.on() {
-            self.trace.say(self.now, format_args!("n{} quarantines itself: {reason}", node + 1));
+        if self.trace.is_enabled() {
+            self.trace.log(self.now, format_args!("n{} quarantines itself: {reason}", node + 1));
         }
         if !damaged {
             let detail = format!("sound node {} quarantines itself: {reason}", node + 1);
-            self.watch.breach(Invariant::StopsWhenWrong, detail);
+            self.watch.violation(Invariant::StopsWhenWrong, detail);
         }
     }
 
     pub fn watch_differs(&mut self, node: usize, what: &str, index: u64) {
         if !self.damaged.get(node).copied().unwrap_or(false) {
             let detail = format!("sound node {}'s {what} at {index} differs from the majority's", node + 1);
-            self.watch.breach(Invariant::SameState, detail);
+            self.watch.violation(Invariant::SameState, detail);
         }
     }
 
     pub fn watch_tie(&mut self, what: &str, index: u64) {
         if !self.damaged.contains(&true) {
             self.watch
-                .breach(Invariant::SameState, format!("nobody has a majority for the {what} at {index}"));
+                .violation(Invariant::SameState, format!("nobody has a majority for the {what} at {index}"));
         }
     }
 
     pub fn watch_refused_hello(&mut self, node: usize, refusal: &str) {
         let detail = format!("node {} refuses a member's hello: {refusal}", node + 1);
-        self.watch.breach(Invariant::StopsWhenWrong, detail);
+        self.watch.violation(Invariant::StopsWhenWrong, detail);
     }
 
     /// Reports a violation: node `by` accepted the wiped `node` under its old id.
     pub fn watch_wiped(&mut self, by: usize, node: usize) {
         let detail =
             format!("node {} takes in node {} under its old id though its data were wiped", by + 1, node + 1);
-        self.watch.breach(Invariant::StopsWhenWrong, detail);
+        self.watch.violation(Invariant::StopsWhenWrong, detail);
     }
 
     /// Checks that a node that shuts down as removed really was removed.
     pub fn watch_left(&mut self, node: usize) {
         if !self.table.is_removed(node as u64 + 1) {
             let detail = format!("node {} takes itself for removed, and is a member", node + 1);
-            self.watch.breach(Invariant::StopsWhenWrong, detail);
+            self.watch.violation(Invariant::StopsWhenWrong, detail);
         }
     }
 
     pub fn watch_foreign(&mut self, node: usize, from: usize) {
         let detail = format!("node {} takes in node {}, which is of another cluster", node + 1, from + 1);
-        self.watch.breach(Invariant::StopsWhenWrong, detail);
+        self.watch.violation(Invariant::StopsWhenWrong, detail);
     }
 
     pub fn watch_unusable(&mut self, node: usize, entity: &EntityKey, reason: &str) {
         let detail = format!("node {} cannot use the rows of {entity}: {reason}", node + 1);
-        self.watch.breach(Invariant::SameState, detail);
+        self.watch.violation(Invariant::SameState, detail);
     }
 
     pub fn watch_unreadable(&mut self, node: usize, error: &str) {
         let detail = format!("sound node {} cannot read its rows: {error}", node + 1);
-        self.watch.breach(Invariant::SameState, detail);
+        self.watch.violation(Invariant::SameState, detail);
     }
 }

@@ -9,10 +9,10 @@
 
 use crate::{
     config::{Config, Kind},
-    core::{DRIFT_MAX_PPM, End, stream},
+    core::{DRIFT_MAX_PPM, ExitKind, stream},
     members::Absence,
     office,
-    queue::{To, What},
+    queue::{Recipient, SimEvent},
     world::World,
 };
 use okno_cluster::core::retention::Retention;
@@ -21,7 +21,7 @@ use rand::{Rng, SeedableRng, seq::SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
 /// The probability that an enabled kind of fault is selected for a run.
-const CHOSEN: f64 = 0.35;
+const SELECT_CHANCE: f64 = 0.35;
 /// The range of the number of steps between two faults of one kind.
 const GAP: (u64, u64) = (30, 4_000);
 /// How long a corrected clock still counts as faulty. Peers remember a reading for 2 s, and the reading may
@@ -36,7 +36,7 @@ const KINDS_FROM: u64 = 1 << 32;
 
 /// Returns the random stream number of a kind. It is a hash of the id, so adding a kind does not change
 /// recorded seeds.
-fn number(kind: Kind) -> u64 {
+fn stream_number(kind: Kind) -> u64 {
     kind.id()
         .bytes()
         .fold(0xcbf2_9ce4, |hash: u64, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0193) & 0xffff_ffff)
@@ -51,21 +51,21 @@ struct Planned {
 
 /// A scheduled action that ends or continues a fault.
 #[derive(Debug, Clone)]
-pub enum Undo {
+pub enum FollowUp {
     /// Restores these links.
     Links(Vec<(usize, usize)>),
     ClientCut(Vec<(usize, usize)>),
     /// Cuts the links one by one, then heals them one by one.
     Swizzle {
-        ways: Vec<(usize, usize)>,
+        links: Vec<(usize, usize)>,
         next: usize,
         pause_us: u64,
     },
     Disk(usize),
     Clock(usize),
-    /// Runs the operators' membership maintenance, `looks` more times.
-    Tend {
-        looks: u32,
+    /// Runs the operators' membership maintenance, `rounds` more times.
+    MaintainMembers {
+        rounds: u32,
     },
     /// Runs the next step of an upload.
     Upload(usize),
@@ -96,7 +96,7 @@ pub enum Undo {
 pub struct Faults {
     plan: Vec<Planned>,
     next: usize,
-    under_way: Vec<Option<Undo>>,
+    follow_ups: Vec<Option<FollowUp>>,
     client_offsets_ms: Vec<i64>,
 }
 
@@ -104,7 +104,7 @@ impl Faults {
     pub fn plan(config: &Config, _nodes: usize, clients: usize) -> Self {
         let mut rng = stream(config.seed, 6);
         let slower = rng.gen_range(1..=3);
-        let skewed = config.kinds.contains(&Kind::ClockSkew) && rng.gen_bool(CHOSEN);
+        let skewed = config.kinds.contains(&Kind::ClockSkew) && rng.gen_bool(SELECT_CHANCE);
         let client_offsets_ms = (0..clients)
             .map(|_| {
                 let (usual, far) = (rng.gen_range(-2_000..=2_000), rng.gen_range(-240_000..=240_000));
@@ -112,12 +112,12 @@ impl Faults {
             })
             .collect();
         let mut plan = Vec::new();
-        let with_office = office::is_in(config);
-        let longer = if with_office { office::LONGER } else { 1 };
+        let with_office = office::has_office(config);
+        let longer = if with_office { office::STEPS_FACTOR } else { 1 };
         for kind in config.kinds.iter().filter(|kind| with_office || !kind.is_of_office()) {
-            let mut rng = stream(config.seed, KINDS_FROM + number(*kind));
+            let mut rng = stream(config.seed, KINDS_FROM + stream_number(*kind));
             // Link cuts are always selected, because an office that stays online tests nothing.
-            if !rng.gen_bool(CHOSEN) && *kind != Kind::LineCut {
+            if !rng.gen_bool(SELECT_CHANCE) && *kind != Kind::LineCut {
                 continue;
             }
             let mut step = 0;
@@ -134,12 +134,13 @@ impl Faults {
             }
         }
         plan.sort_by_key(|planned| (planned.step, planned.kind));
-        Self { plan, next: 0, under_way: Vec::new(), client_offsets_ms }
+        Self { plan, next: 0, follow_ups: Vec::new(), client_offsets_ms }
     }
 
     /// Returns true if this run selects the given kind of fault.
     pub fn plans(config: &Config, kind: Kind) -> bool {
-        config.kinds.contains(&kind) && stream(config.seed, KINDS_FROM + number(kind)).gen_bool(CHOSEN)
+        config.kinds.contains(&kind)
+            && stream(config.seed, KINDS_FROM + stream_number(kind)).gen_bool(SELECT_CHANCE)
     }
 
     /// Returns true if the network must retain old messages for the `stale` fault.
@@ -155,80 +156,80 @@ impl Faults {
 impl World {
     /// Returns true while a fault is making a member fall behind or install a snapshot.
     pub fn is_somebody_away(&self) -> bool {
-        self.faults.under_way.iter().flatten().any(|undo| matches!(undo, Undo::Absent(_)))
+        self.faults.follow_ups.iter().flatten().any(|follow_up| matches!(follow_up, FollowUp::Absent(_)))
     }
 
     /// Injects the planned faults that are due at the current step.
-    pub fn cause_faults(&mut self) {
+    pub fn inject_due_faults(&mut self) {
         while let Some(planned) = self.faults.plan.get(self.faults.next).filter(|p| p.step <= self.steps) {
             let Planned { kind, seed, .. } = *planned;
             self.faults.next += 1;
             let rng = ChaCha8Rng::seed_from_u64(seed);
-            if let Some(detail) = self.cause(kind, rng) {
+            if let Some(detail) = self.inject(kind, rng) {
                 self.w.count(kind);
                 self.w.trace.mix(seed);
-                if self.w.trace.on() {
-                    self.w.trace.say(self.w.now, format_args!("FAULT {kind}: {detail}"));
+                if self.w.trace.is_enabled() {
+                    self.w.trace.log(self.w.now, format_args!("FAULT {kind}: {detail}"));
                 }
             }
         }
     }
 
-    pub fn later(&mut self, after_us: u64, undo: Undo) {
+    pub fn schedule(&mut self, after_us: u64, follow_up: FollowUp) {
         let at = self.w.now + after_us;
-        self.faults.under_way.push(Some(undo));
-        let place = self.faults.under_way.len() - 1;
-        self.w.queue.push(at, To::World, What::Fault(place));
+        self.faults.follow_ups.push(Some(follow_up));
+        let index = self.faults.follow_ups.len() - 1;
+        self.w.queue.push(at, Recipient::World, SimEvent::Fault(index));
     }
 
     /// Picks a node: the leader half of the time, otherwise any initialised node.
     fn pick(&self, rng: &mut ChaCha8Rng) -> usize {
-        let made: Vec<usize> = (0..self.machines.len()).filter(|n| !self.w.of[*n].is_nil()).collect();
+        let made: Vec<usize> = (0..self.hosts.len()).filter(|n| !self.w.cluster_of[*n].is_nil()).collect();
         let any = made[rng.gen_range(0..made.len())];
         if rng.gen_bool(0.5) { self.ready_leader().unwrap_or(any) } else { any }
     }
 
     /// Picks two different nodes.
     fn pair(&self, rng: &mut ChaCha8Rng) -> Option<(usize, usize)> {
-        if self.machines.len() < 2 {
+        if self.hosts.len() < 2 {
             return None;
         }
         let one = self.pick(rng);
-        let other = (one + rng.gen_range(1..self.machines.len())) % self.machines.len();
+        let other = (one + rng.gen_range(1..self.hosts.len())) % self.hosts.len();
         Some((one, other))
     }
 
-    fn ways(&self) -> Vec<(usize, usize)> {
-        let count = self.machines.len();
+    fn links(&self) -> Vec<(usize, usize)> {
+        let count = self.hosts.len();
         (0..count).flat_map(|a| (0..count).map(move |b| (a, b))).filter(|(a, b)| a != b).collect()
     }
 
     /// Picks either all directed links or a random half of them.
-    fn some_ways(&self, rng: &mut ChaCha8Rng) -> Vec<(usize, usize)> {
-        let mut ways = self.ways();
+    fn some_links(&self, rng: &mut ChaCha8Rng) -> Vec<(usize, usize)> {
+        let mut links = self.links();
         if rng.gen_bool(0.5) {
-            ways.retain(|_| rng.gen_bool(0.5));
+            links.retain(|_| rng.gen_bool(0.5));
         }
-        ways
+        links
     }
 
-    fn cut(&mut self, ways: &[(usize, usize)]) {
+    fn cut(&mut self, links: &[(usize, usize)]) {
         let now = self.w.now;
-        for (from, to) in ways {
+        for (from, to) in links {
             self.w.net.link(*from, *to).cut.get_or_insert(now);
         }
     }
 
     fn running(&self) -> impl Iterator<Item = usize> + '_ {
-        (0..self.machines.len()).filter(|node| self.machines[*node].live.is_some())
+        (0..self.hosts.len()).filter(|node| self.hosts[*node].process.is_some())
     }
 
     /// Injects one fault and returns its description, or `None` if it is not possible now and must not be
     /// counted.
-    fn cause(&mut self, kind: Kind, mut rng: ChaCha8Rng) -> Option<String> {
+    fn inject(&mut self, kind: Kind, mut rng: ChaCha8Rng) -> Option<String> {
         let r = &mut rng;
         match kind {
-            Kind::Loss | Kind::Duplicate | Kind::Reorder | Kind::Delay => return self.trouble(kind, r),
+            Kind::Loss | Kind::Duplicate | Kind::Reorder | Kind::Delay => return self.network_fault(kind, r),
             Kind::OneWayCut | Kind::PartialCut | Kind::Isolate | Kind::Swizzle => return self.cuts(kind, r),
             Kind::ClockSkew
             | Kind::ClockDrift
@@ -281,13 +282,14 @@ impl World {
             }
             Kind::ClientCut => {
                 let node = self.pick(r);
-                let mut ways: Vec<_> = (0..self.w.net.count_clients()).map(|client| (client, node)).collect();
-                ways.retain(|_| r.gen_bool(0.5));
-                for (client, node) in &ways {
+                let mut links: Vec<_> =
+                    (0..self.w.net.count_clients()).map(|client| (client, node)).collect();
+                links.retain(|_| r.gen_bool(0.5));
+                for (client, node) in &links {
                     self.w.net.client(*client, *node).cut = true;
                 }
-                self.later(r.gen_range(100 * MS..3_000 * MS), Undo::ClientCut(ways.clone()));
-                (!ways.is_empty()).then(|| format!("{} clients from n{}", ways.len(), node + 1))
+                self.schedule(r.gen_range(100 * MS..3_000 * MS), FollowUp::ClientCut(links.clone()));
+                (!links.is_empty()).then(|| format!("{} clients from n{}", links.len(), node + 1))
             }
             Kind::ClientReset => {
                 let node = self.pick(r);
@@ -304,15 +306,15 @@ impl World {
             }
             Kind::Transfer => {
                 let leader = self.ready_leader()?;
-                let to = r.gen_bool(0.7).then(|| r.gen_range(1..=self.machines.len() as u64));
-                let live = self.machines[leader].live.as_mut()?;
+                let to = r.gen_bool(0.7).then(|| r.gen_range(1..=self.hosts.len() as u64));
+                let live = self.hosts[leader].process.as_mut()?;
                 live.transfer(&mut self.w, to);
                 Some(format!("from n{} to {to:?}", leader + 1))
             }
             Kind::Panic | Kind::ActorDies => {
                 let leader = self.ready_leader()?;
                 let count = if r.gen_bool(0.7) { 1 } else { r.gen_range(2..6) };
-                let panics = &self.machines[leader].panics;
+                let panics = &self.hosts[leader].panics;
                 let which = if kind == Kind::Panic { &panics.cells } else { &panics.actors };
                 which.fetch_add(count, std::sync::atomic::Ordering::Relaxed);
                 Some(format!("{count} on n{}", leader + 1))
@@ -334,15 +336,15 @@ impl World {
             }
             Kind::CloseAndOpen => {
                 let leader = self.ready_leader()?;
-                let live = self.machines[leader].live.as_mut()?;
+                let live = self.hosts[leader].process.as_mut()?;
                 let entity = live.busiest()?;
                 let detail = format!("{entity} at n{}", leader + 1);
                 // A slow append makes the entity's commits, the quarantine and the release land in one batch.
                 let low = r.gen_range(MS..40 * MS);
-                self.machines[leader].disk.slow_us = Some((low, 2 * low));
-                self.later(r.gen_range(50 * MS..400 * MS), Undo::Disk(leader));
+                self.hosts[leader].disk.slow_us = Some((low, 2 * low));
+                self.schedule(r.gen_range(50 * MS..400 * MS), FollowUp::Disk(leader));
                 let (left, pause_us) = (2 * r.gen_range(1..8), r.gen_range(MS / 2..15 * MS));
-                self.later(1, Undo::CloseAndOpen { entity, left, pause_us });
+                self.schedule(1, FollowUp::CloseAndOpen { entity, left, pause_us });
                 Some(detail)
             }
             Kind::CutLog => {
@@ -353,20 +355,20 @@ impl World {
             }
             Kind::Marker => {
                 let leader = self.ready_leader()?;
-                let live = self.machines[leader].live.as_mut()?;
-                live.own(&mut self.w, SystemOp::Marker, crate::node::Handle::Nobody);
+                let live = self.hosts[leader].process.as_mut()?;
+                live.submit_system_op(&mut self.w, SystemOp::Marker, crate::node::Handle::Nobody);
                 Some(format!("asked for at n{}", leader + 1))
             }
             _ => None,
         }
     }
 
-    fn trouble(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
-        let ways = self.some_ways(r);
+    fn network_fault(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
+        let links = self.some_links(r);
         let (loss, duplicate, reorder) =
             (r.gen_range(10..=300), r.gen_range(50..=500), r.gen_range(50..=600));
         let delay = (r.gen_range(0..20 * MS), r.gen_range(20 * MS..250 * MS));
-        for (from, to) in &ways {
+        for (from, to) in &links {
             let link = self.w.net.link(*from, *to);
             match kind {
                 Kind::Loss => link.loss_pm = loss,
@@ -375,30 +377,30 @@ impl World {
                 _ => link.delay_us = delay,
             }
         }
-        let count = ways.len();
-        self.later(r.gen_range(300 * MS..4_000 * MS), Undo::Links(ways));
+        let count = links.len();
+        self.schedule(r.gen_range(300 * MS..4_000 * MS), FollowUp::Links(links));
         (count > 0).then(|| format!("{count} links"))
     }
 
     fn cuts(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
         let (a, b) = self.pair(r)?;
         let span = r.gen_range(200 * MS..4_000 * MS);
-        let ways = match kind {
+        let links = match kind {
             Kind::OneWayCut => vec![(a, b)],
             Kind::PartialCut => vec![(a, b), (b, a)],
-            Kind::Isolate => self.ways().into_iter().filter(|(from, to)| *from == a || *to == a).collect(),
+            Kind::Isolate => self.links().into_iter().filter(|(from, to)| *from == a || *to == a).collect(),
             _ => {
-                let mut ways = self.ways();
-                ways.shuffle(r);
+                let mut links = self.links();
+                links.shuffle(r);
                 let pause_us = r.gen_range(10 * MS..200 * MS);
-                let count = ways.len();
-                self.later(1, Undo::Swizzle { ways, next: 0, pause_us });
+                let count = links.len();
+                self.schedule(1, FollowUp::Swizzle { links, next: 0, pause_us });
                 return Some(format!("{count} links"));
             }
         };
-        self.cut(&ways);
-        self.later(span, Undo::Links(ways.clone()));
-        Some(format!("{:?}", ways.iter().map(|(from, to)| (from + 1, to + 1)).collect::<Vec<_>>()))
+        self.cut(&links);
+        self.schedule(span, FollowUp::Links(links.clone()));
+        Some(format!("{:?}", links.iter().map(|(from, to)| (from + 1, to + 1)).collect::<Vec<_>>()))
     }
 
     fn clock_fault(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
@@ -416,7 +418,7 @@ impl World {
                 1 => r.gen_range(24 * HOUR_MS..10 * 24 * HOUR_MS),
                 _ => r.gen_range(20 * 24 * HOUR_MS..60 * 24 * HOUR_MS),
             };
-            self.w.together_ms += jump;
+            self.w.global_jump_ms += jump;
             self.note_clocks();
             return Some(format!("{} h", jump / HOUR_MS));
         }
@@ -439,34 +441,34 @@ impl World {
             Kind::ClockDrift => {
                 let ppm = r.gen_range(-DRIFT_MAX_PPM..=DRIFT_MAX_PPM);
                 self.set_clock(node, |clock, now| clock.set_drift(now, ppm));
-                self.later(r.gen_range(500 * MS..6_000 * MS), Undo::Clock(node));
+                self.schedule(r.gen_range(500 * MS..6_000 * MS), FollowUp::Clock(node));
                 return Some(format!("n{} {ppm} ppm", node + 1));
             }
             _ => {
                 let pause_us = r.gen_range(20 * MS..400 * MS);
                 self.set_clock(node, |clock, _| clock.offset_ms += offset_ms);
                 let left = r.gen_range(2..12);
-                self.later(pause_us, Undo::Strobe { node, offset_ms, left, pause_us });
+                self.schedule(pause_us, FollowUp::Strobe { node, offset_ms, left, pause_us });
                 return Some(format!("n{} by {offset_ms} ms", node + 1));
             }
         }
         let span = if kind == Kind::ClockJump { r.gen_range(100 * MS..1_500 * MS) } else { 5_000 * MS };
-        self.later(span, Undo::Clock(node));
+        self.schedule(span, FollowUp::Clock(node));
         Some(format!("n{} by {offset_ms} ms", node + 1))
     }
 
     fn disk_fault(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
         let node = self.pick(r);
-        let disk = &mut self.machines[node].disk;
+        let disk = &mut self.hosts[node].disk;
         match kind {
             Kind::SlowDisk => {
                 let low = r.gen_range(10 * MS..100 * MS);
                 disk.slow_us = Some((low, low + r.gen_range(10 * MS..1_500 * MS)));
-                self.later(r.gen_range(500 * MS..5_000 * MS), Undo::Disk(node));
+                self.schedule(r.gen_range(500 * MS..5_000 * MS), FollowUp::Disk(node));
             }
             Kind::FailedFsync => {
-                self.machines[node].live.as_ref()?;
-                self.machines[node].disk.fail = true;
+                self.hosts[node].process.as_ref()?;
+                self.hosts[node].disk.fail = true;
             }
             Kind::HungDisk => {
                 let long = r.gen_bool(0.2);
@@ -474,7 +476,7 @@ impl World {
             }
             Kind::IdentityRot => {
                 let (slot, byte) = (r.gen_range(0..2), r.gen_range(0..200));
-                if !self.machines[node].rot_identity(slot, byte) {
+                if !self.hosts[node].corrupt_identity(slot, byte) {
                     return None;
                 }
                 return Some(format!("n{} slot {slot}", node + 1));
@@ -483,7 +485,7 @@ impl World {
                 if !self.may_damage() || !self.w.voters().contains(&node) {
                     return None;
                 }
-                let what = self.machines[node].rot(r.r#gen())?;
+                let what = self.hosts[node].corrupt(r.r#gen())?;
                 self.w.damaged[node] = true;
                 return Some(format!("n{} {what}", node + 1));
             }
@@ -497,119 +499,119 @@ impl World {
         if kind == Kind::PowerLossAll {
             let all: Vec<usize> = self.running().collect();
             for node in &all {
-                self.stop(*node, End::PowerLost);
+                self.stop(*node, ExitKind::PowerLost);
                 self.start_later(*node, down);
             }
             return (!all.is_empty()).then(|| format!("{} nodes", all.len()));
         }
-        self.machines[node].live.as_ref()?;
+        self.hosts[node].process.as_ref()?;
         match kind {
             Kind::Wipe => {
                 // A sole founder starts without peers, so after a wipe it would form a new cluster with the
                 // same id.
-                let votes = self.w.voters().contains(&node) && self.tending.founders.len() > 1;
-                if self.w.tune.from_nothing || !votes || !self.may_damage() {
+                let votes = self.w.voters().contains(&node) && self.member_changes.founders.len() > 1;
+                if self.w.tune.from_scratch || !votes || !self.may_damage() {
                     return None;
                 }
-                self.stop(node, End::PowerLost);
-                let record = self.made_anew(node, 0xB000 + u128::from(r.r#gen::<u32>()));
-                self.machines[node].wipe(record);
+                self.stop(node, ExitKind::PowerLost);
+                let record = self.reinitialised(node, 0xB000 + u128::from(r.r#gen::<u32>()));
+                self.hosts[node].wipe(record);
                 (self.w.damaged[node], self.w.wiped[node]) = (true, true);
                 self.start_later(node, down);
             }
             Kind::Crash | Kind::PowerLoss => {
-                let how = if kind == Kind::Crash { End::Killed } else { End::PowerLost };
+                let how = if kind == Kind::Crash { ExitKind::Killed } else { ExitKind::PowerLost };
                 if r.gen_bool(0.5) {
                     // Stop at the worst moment: after messages were sent but before the append is durable.
-                    self.machines[node].disk.cut = Some(how);
+                    self.hosts[node].disk.cut = Some(how);
                     return Some(format!("n{} at its next append", node + 1));
                 }
                 self.stop(node, how);
                 self.start_later(node, down);
             }
             Kind::TornIdentity => {
-                self.machines[node].tear(&mut self.w);
-                self.stop(node, End::PowerLost);
+                self.hosts[node].tear(&mut self.w);
+                self.stop(node, ExitKind::PowerLost);
                 self.start_later(node, down);
             }
             Kind::Stop => {
-                let live = self.machines[node].live.as_mut()?;
+                let live = self.hosts[node].process.as_mut()?;
                 if live.leads() {
                     live.transfer(&mut self.w, None);
                 }
                 let boot = live.boot;
-                self.w.at_node(node, boot, r.gen_range(5 * MS..2_500 * MS), What::Halt);
+                self.w.at_node(node, boot, r.gen_range(5 * MS..2_500 * MS), SimEvent::Halt);
             }
             _ => {
                 let until = self.w.now + r.gen_range(50 * MS..4_000 * MS);
-                self.machines[node].paused_until = until;
+                self.hosts[node].paused_until = until;
             }
         }
         Some(format!("n{}", node + 1))
     }
 
     /// Runs the scheduled follow-up action with the given index.
-    pub fn go_on(&mut self, place: usize) {
-        let Some(undo) = self.faults.under_way.get_mut(place).and_then(Option::take) else { return };
-        match undo {
-            Undo::Links(ways) => {
-                for (from, to) in ways {
+    pub fn continue_fault(&mut self, index: usize) {
+        let Some(follow_up) = self.faults.follow_ups.get_mut(index).and_then(Option::take) else { return };
+        match follow_up {
+            FollowUp::Links(links) => {
+                for (from, to) in links {
                     self.w.net.restore(from, to);
                 }
             }
-            Undo::ClientCut(ways) => {
-                for (client, node) in ways {
+            FollowUp::ClientCut(links) => {
+                for (client, node) in links {
                     self.w.net.client(client, node).cut = false;
                 }
             }
-            Undo::Swizzle { ways, next, pause_us } => {
-                if let Some(way) = ways.get(next % ways.len()).copied() {
-                    if next < ways.len() {
-                        self.cut(&[way]);
+            FollowUp::Swizzle { links, next, pause_us } => {
+                if let Some(link) = links.get(next % links.len()).copied() {
+                    if next < links.len() {
+                        self.cut(&[link]);
                     } else {
-                        self.w.net.restore(way.0, way.1);
+                        self.w.net.restore(link.0, link.1);
                     }
                 }
-                if next + 1 < 2 * ways.len() {
-                    self.later(pause_us, Undo::Swizzle { ways, next: next + 1, pause_us });
+                if next + 1 < 2 * links.len() {
+                    self.schedule(pause_us, FollowUp::Swizzle { links, next: next + 1, pause_us });
                 }
             }
-            Undo::CloseAndOpen { entity, left, pause_us } => {
+            FollowUp::CloseAndOpen { entity, left, pause_us } => {
                 let op = if left % 2 == 0 {
                     SystemOp::Quarantine { entity: entity.clone(), reason: "closed by mistake".into() }
                 } else {
                     SystemOp::Release { entity: entity.clone() }
                 };
                 if let Some(leader) = self.ready_leader()
-                    && let Some(live) = self.machines[leader].live.as_mut()
+                    && let Some(live) = self.hosts[leader].process.as_mut()
                 {
-                    live.own(&mut self.w, op, crate::node::Handle::Nobody);
+                    live.submit_system_op(&mut self.w, op, crate::node::Handle::Nobody);
                 }
                 if left > 1 {
-                    self.later(pause_us, Undo::CloseAndOpen { entity, left: left - 1, pause_us });
+                    self.schedule(pause_us, FollowUp::CloseAndOpen { entity, left: left - 1, pause_us });
                 }
             }
-            Undo::Tend { looks } => self.tend_on(looks),
-            Undo::Upload(place) => self.upload_on(place),
-            Undo::Files => self.tend_files_on(),
-            Undo::Absent(absence) => self.absent_on(absence),
-            Undo::Ghost { node, over } => self.ghost_on(node, over),
-            Undo::Disk(node) => self.machines[node].disk.slow_us = None,
-            Undo::Clock(node) => self.mend_clock(node),
-            Undo::Strobe { node, offset_ms, left, pause_us } => {
+            FollowUp::MaintainMembers { rounds } => self.poll_members(rounds),
+            FollowUp::Upload(index) => self.step_upload(index),
+            FollowUp::Files => self.maintain_files_periodically(),
+            FollowUp::Absent(absence) => self.poll_absence(absence),
+            FollowUp::Ghost { node, over } => self.toggle_ghost(node, over),
+            FollowUp::Disk(node) => self.hosts[node].disk.slow_us = None,
+            FollowUp::Clock(node) => self.correct_clock(node),
+            FollowUp::Strobe { node, offset_ms, left, pause_us } => {
                 let offset = if left % 2 == 0 { offset_ms } else { -offset_ms };
                 if left == 0 {
-                    self.mend_clock(node);
+                    self.correct_clock(node);
                 } else {
                     self.set_clock(node, |clock, _| clock.offset_ms += offset);
-                    self.later(pause_us, Undo::Strobe { node, offset_ms, left: left - 1, pause_us });
+                    self.schedule(pause_us, FollowUp::Strobe { node, offset_ms, left: left - 1, pause_us });
                 }
             }
         }
     }
 
-    fn mend_clock(&mut self, node: usize) {
-        self.set_clock(node, |clock, now| clock.mend(now));
+    fn correct_clock(&mut self, node: usize) {
+        self.set_clock(node, |clock, now| clock.correct(now));
         if self.w.clock_bad_until[node] == u64::MAX {
             self.w.clock_bad_until[node] = self.w.now + CLOCK_REMEMBERED_US;
         }
@@ -617,25 +619,25 @@ impl World {
 
     /// Ends all faults. Damaged nodes are taken out of service, because they cannot repair themselves.
     pub fn heal(&mut self) {
-        if self.w.trace.on() {
-            self.w.trace.say(self.w.now, format_args!("all faults end"));
+        if self.w.trace.is_enabled() {
+            self.w.trace.log(self.w.now, format_args!("all faults end"));
         }
         self.faults.next = self.faults.plan.len();
-        self.faults.under_way.iter_mut().for_each(|undo| *undo = None);
+        self.faults.follow_ups.iter_mut().for_each(|follow_up| *follow_up = None);
         self.w.net.heal();
         self.end_members();
         self.heal_office();
-        for node in 0..self.machines.len() {
-            self.mend_clock(node);
+        for node in 0..self.hosts.len() {
+            self.correct_clock(node);
             self.w.starved_until[node] = 0;
             self.w.apply_held_until[node] = 0;
-            let machine = &mut self.machines[node];
+            let machine = &mut self.hosts[node];
             machine.disk = crate::node::Disk::default();
             machine.panics.clear();
             machine.paused_until = 0;
             if machine.damaged {
                 machine.gone = true;
-                self.stop(node, End::Killed);
+                self.stop(node, ExitKind::Killed);
             } else {
                 self.start_later(node, (1, 50 * MS));
             }
@@ -646,11 +648,11 @@ impl World {
     /// any.
     pub fn release(&mut self) -> bool {
         let Some(leader) = self.ready_leader() else { return false };
-        let Some(live) = self.machines[leader].live.as_mut() else { return false };
+        let Some(live) = self.hosts[leader].process.as_mut() else { return false };
         let Ok(closed) = live.reader.view().quarantines(64) else { return false };
         let any = !closed.is_empty();
         for (entity, _) in closed {
-            live.own(&mut self.w, SystemOp::Release { entity }, crate::node::Handle::Nobody);
+            live.submit_system_op(&mut self.w, SystemOp::Release { entity }, crate::node::Handle::Nobody);
         }
         any
     }

@@ -1,7 +1,7 @@
 //! The initial disk image of a run: a founded cluster with a catalogue and a directory. It is built once per
 //! cluster size by running a fault-free world, and copied for each run.
 
-use crate::{clients::fixtures, node::Machine, params::Tune, world::World};
+use crate::{clients::fixtures, node::Machine, params::Params, world::World};
 use okno_domain::entity::Origin;
 use okno_runtime::call::CallResult;
 use okno_storage::{
@@ -66,7 +66,7 @@ pub fn image(nodes: usize) -> Arc<Image> {
     let mut images = IMAGES.lock();
     if !images.contains_key(&nodes) {
         sound(|| {
-            for size in USUAL.into_iter().chain([nodes]) {
+            for size in USUAL_SIZES.into_iter().chain([nodes]) {
                 images.entry(size).or_insert_with(|| Arc::new(make(size)));
             }
         });
@@ -75,7 +75,7 @@ pub fn image(nodes: usize) -> Arc<Image> {
 }
 
 /// The cluster sizes that a seed can choose.
-const USUAL: [usize; 3] = [1, 3, 5];
+const USUAL_SIZES: [usize; 3] = [1, 3, 5];
 
 /// Runs `make` with the mutant disabled, so that runs of all mutants start from the same state.
 #[cfg(feature = "mutants")]
@@ -101,11 +101,11 @@ impl Image {
 /// Builds an image by founding a cluster and loading the fixtures. A failure here is a bug in the simulator
 /// or in founding.
 fn make(nodes: usize) -> Image {
-    let mut world = World::quiet(Tune::plain(nodes));
-    world.w.together_ms = -BEFORE_MS;
-    furnish(&mut world);
+    let mut world = World::quiet(Params::plain(nodes));
+    world.w.global_jump_ms = -BEFORE_MS;
+    load_fixtures(&mut world);
     let disks = world
-        .machines
+        .hosts
         .iter()
         .map(|machine| {
             let identity = Identity::open(Box::new(machine.medium.clone())).expect("a sound identity");
@@ -119,7 +119,7 @@ fn make(nodes: usize) -> Image {
 }
 
 /// Runs a world until the cluster is founded and every node has applied the fixtures.
-pub fn furnish(world: &mut World) {
+pub fn load_fixtures(world: &mut World) {
     let until = world.w.now + WITHIN_US;
     let run = |world: &mut World, what: &str, done: &mut dyn FnMut(&mut World) -> bool| {
         while !done(world) {
@@ -129,12 +129,12 @@ pub fn furnish(world: &mut World) {
     };
     run(world, "founded", &mut |world| world.ready_leader().is_some());
     run(world, "raised to its level", &mut |world| {
-        world.ready_leader().is_some_and(|leader| world.is_raised(leader))
+        world.ready_leader().is_some_and(|leader| world.is_at_latest_level(leader))
     });
     for (number, (target, command)) in fixtures::commands().into_iter().enumerate() {
         let leader = world.ready_leader().expect("nothing disturbs a quiet cluster");
-        let (machine, w) = (&mut world.machines[leader], &mut world.w);
-        let live = machine.live.as_mut().expect("it leads");
+        let (machine, w) = (&mut world.hosts[leader], &mut world.w);
+        let live = machine.process.as_mut().expect("it leads");
         let origin = Origin { principal: fixtures::administrator(), workstation: String::new() };
         let ms = u64::try_from(live.wall_ms(w)).unwrap_or(0);
         let id = uuid::Builder::from_unix_timestamp_millis(
@@ -142,9 +142,9 @@ pub fn furnish(world: &mut World) {
             &(number as u128).to_be_bytes()[6..].try_into().expect("ten bytes"),
         )
         .into_uuid();
-        live.ask(w, origin, id, &target, command);
+        live.submit(w, origin, id, &target, command);
         run(world, "furnished", &mut |world| {
-            let live = world.machines[leader].live.as_mut().expect("it leads");
+            let live = world.hosts[leader].process.as_mut().expect("it leads");
             match live.world_done().pop() {
                 Some(CallResult::Done { .. }) => true,
                 Some(other) => panic!("a fixture was not taken: {other:?}"),
@@ -152,5 +152,5 @@ pub fn furnish(world: &mut World) {
             }
         });
     }
-    run(world, "caught up", &mut |world| world.equally_far());
+    run(world, "caught up", &mut |world| world.all_caught_up());
 }

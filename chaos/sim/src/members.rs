@@ -8,11 +8,11 @@
 
 use crate::{
     config::Kind,
-    core::End,
-    faults::Undo,
+    core::ExitKind,
+    faults::FollowUp,
     image,
-    node::{CAUGHT_UP, Live, Machine, timing},
-    services::Services,
+    node::{CAUGHT_UP, Machine, Process, timing},
+    services::ServiceCheckers,
     world::World,
 };
 use okno_checks::invariants::Invariant;
@@ -36,11 +36,11 @@ use uuid::Uuid;
 /// The number of spare hosts that may join.
 pub const SPARES: usize = 3;
 /// The interval at which the simulated operators poll whether a change has taken effect.
-const LOOK_EVERY_US: u64 = 50_000;
+const POLL_EVERY_US: u64 = 50_000;
 /// The number of polls after which an absent member returns, even if the log was not truncated.
-const AWAY_LOOKS: u32 = 160;
+const AWAY_POLLS: u32 = 160;
 /// The number of polls after which the fault stops waiting for a snapshot to be installed.
-const BACK_LOOKS: u32 = 200;
+const BACK_POLLS: u32 = 200;
 /// How long a host of an abandoned cluster runs after it comes back.
 const GHOST_US: u64 = 1_500_000;
 
@@ -49,7 +49,7 @@ const GHOST_US: u64 = 1_500_000;
 pub struct Absence {
     node: usize,
     kind: Kind,
-    looks: u32,
+    polls: u32,
     /// Set once the member has returned, to the number of snapshots it had installed before.
     back: Option<u64>,
     /// The number of further absences to inject.
@@ -58,7 +58,7 @@ pub struct Absence {
 
 /// The membership changes that the simulated operators have in progress.
 #[derive(Debug, Default)]
-pub struct Tending {
+pub struct MemberChanges {
     /// The founders of the current cluster.
     pub founders: Vec<Member>,
     /// The hosts waiting to join, each with the kind of fault that requested it.
@@ -73,8 +73,8 @@ impl World {
     pub fn member_fault(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
         match kind {
             Kind::Join => {
-                let place = self.join(kind)?;
-                self.say(format_args!("n{} is to join", place + 1));
+                let host = self.join(kind)?;
+                self.log(format_args!("n{} is to join", host + 1));
                 None
             }
             Kind::Leave => {
@@ -84,27 +84,27 @@ impl World {
                 let others: Vec<u64> = all.map(|m| m.node_id).filter(|id| *id != leader as u64 + 1).collect();
                 let id = *others.choose(r)?;
                 let votes = voters.contains(&(id as usize - 1));
-                if self.tending.leaving.iter().any(|(known, ..)| *known == id)
+                if self.member_changes.leaving.iter().any(|(known, ..)| *known == id)
                     || !self.may_lose(id as usize - 1)
                     || votes && voters.len() <= few
                 {
                     return None;
                 }
-                self.tending.leaving.push((id, kind, None));
-                self.say(format_args!("n{id} is to go"));
-                self.later(1, Undo::Tend { looks: 100 });
+                self.member_changes.leaving.push((id, kind, None));
+                self.log(format_args!("n{id} is to go"));
+                self.schedule(1, FollowUp::MaintainMembers { rounds: 100 });
                 None
             }
             Kind::Replace => {
                 let node = *self.w.voters().choose(r)?;
-                if self.w.voters().len() < 3 || !self.may_damage() || !self.is_sound(node) {
+                if self.w.voters().len() < 3 || !self.may_damage() || !self.is_healthy(node) {
                     return None;
                 }
-                let place = self.join(kind)?;
-                self.stop(node, End::PowerLost);
-                self.machines[node].gone = true;
-                self.tending.leaving.push((node as u64 + 1, kind, Some(place)));
-                self.say(format_args!("n{} is lost, n{} is to replace it", node + 1, place + 1));
+                let host = self.join(kind)?;
+                self.stop(node, ExitKind::PowerLost);
+                self.hosts[node].gone = true;
+                self.member_changes.leaving.push((node as u64 + 1, kind, Some(host)));
+                self.log(format_args!("n{} is lost, n{} is to replace it", node + 1, host + 1));
                 None
             }
             Kind::Recover => self.recover(r),
@@ -112,25 +112,25 @@ impl World {
         }
     }
 
-    fn say(&mut self, what: std::fmt::Arguments<'_>) {
-        if self.w.trace.on() {
-            self.w.trace.say(self.w.now, what);
+    fn log(&mut self, what: std::fmt::Arguments<'_>) {
+        if self.w.trace.is_enabled() {
+            self.w.trace.log(self.w.now, what);
         }
     }
 
-    fn is_sound(&self, node: usize) -> bool {
-        let machine = &self.machines[node];
+    fn is_healthy(&self, node: usize) -> bool {
+        let machine = &self.hosts[node];
         !machine.damaged && !machine.gone
     }
 
     /// Returns true if the node is a voter with intact data.
-    fn is_sound_voter(&self, node: usize) -> bool {
-        self.is_sound(node) && self.w.voters().contains(&node)
+    fn is_healthy_voter(&self, node: usize) -> bool {
+        self.is_healthy(node) && self.w.voters().contains(&node)
     }
 
     /// Returns true if any running node knows of a pending membership change.
     fn is_changing(&self) -> bool {
-        self.machines.iter().any(|m| m.live.as_ref().is_some_and(Live::is_changing))
+        self.hosts.iter().any(|m| m.process.as_ref().is_some_and(Process::is_changing))
     }
 
     /// Returns true if a membership change may still take effect: one is pending, is not yet known to a
@@ -139,9 +139,9 @@ impl World {
         let applied = self.w.watch.last();
         let holds = |node: usize| {
             let is_member = self.w.table.get(node as u64 + 1).is_some();
-            is_member && self.is_sound(node) && self.machines[node].holds_change_after(applied)
+            is_member && self.is_healthy(node) && self.hosts[node].holds_change_after(applied)
         };
-        self.is_changing() || !self.is_removal_known() || (0..self.machines.len()).any(holds)
+        self.is_changing() || !self.is_removal_known() || (0..self.hosts.len()).any(holds)
     }
 
     /// Returns true if a majority of the remaining voters, and so any leader they elect, knows of all
@@ -150,20 +150,20 @@ impl World {
     fn is_removal_known(&self) -> bool {
         let voters = self.w.voters();
         let knows = |node: &usize| {
-            let live = self.machines[*node].live.as_ref();
+            let live = self.hosts[*node].process.as_ref();
             live.is_some_and(|live| live.has_removed(&self.w.table.removed))
         };
         voters.iter().filter(|node| knows(node)).count() > voters.len() / 2
     }
 
     /// Returns the number of voters whose data is lost or corrupt.
-    fn unsound(&self) -> usize {
-        self.w.voters().into_iter().filter(|node| !self.is_sound(*node)).count()
+    fn unhealthy(&self) -> usize {
+        self.w.voters().into_iter().filter(|node| !self.is_healthy(*node)).count()
     }
 
     /// Returns true if a majority stays intact when one more node's data is lost or corrupted.
     pub fn may_damage(&self) -> bool {
-        !self.may_change() && self.unsound() < self.w.voters().len().saturating_sub(1) / 2
+        !self.may_change() && self.unhealthy() < self.w.voters().len().saturating_sub(1) / 2
     }
 
     /// Returns true if the node may be removed: it is not a voter, or a healthy majority remains, all clocks
@@ -173,14 +173,14 @@ impl World {
             return true;
         }
         let left = self.w.voters().len() - 1;
-        let unsound = self.unsound() - usize::from(!self.is_sound(node));
-        left > 0 && unsound <= (left - 1) / 2 && self.w.bad_clocks() == 0 && !self.may_change()
+        let unhealthy = self.unhealthy() - usize::from(!self.is_healthy(node));
+        left > 0 && unhealthy <= (left - 1) / 2 && self.w.bad_clocks() == 0 && !self.may_change()
     }
 
     /// Returns the identity that `okno init` creates on a member that lost its data: the same id with a new
     /// incarnation.
-    pub fn made_anew(&self, node: usize, incarnation: u128) -> IdentityRecord {
-        let founders = &self.tending.founders;
+    pub fn reinitialised(&self, node: usize, incarnation: u128) -> IdentityRecord {
+        let founders = &self.member_changes.founders;
         let mut record = image::joining(node, self.w.cluster, founders);
         record.later.joined = !founders.iter().any(|m| m.node_id == record.node_id);
         record.incarnation = Uuid::from_u128(incarnation);
@@ -191,44 +191,46 @@ impl World {
     /// member.
     fn join(&mut self, kind: Kind) -> Option<usize> {
         let nodes = self.w.tune.nodes;
-        let unused = |place: &usize| self.w.of[*place].is_nil();
-        let place = (nodes..self.machines.len()).find(unused)?;
-        if self.w.tune.from_nothing && self.ready_leader().is_none() {
+        let unused = |host: &usize| self.w.cluster_of[*host].is_nil();
+        let host = (nodes..self.hosts.len()).find(unused)?;
+        if self.w.tune.from_scratch && self.ready_leader().is_none() {
             return None;
         }
-        let record = image::joining(place, self.w.cluster, &self.tending.founders);
-        self.w.of[place] = record.cluster;
-        self.machines[place].init(record);
-        self.start_later(place, (1, 50_000));
-        self.tending.joining.push((place, kind));
-        self.later(60_000, Undo::Tend { looks: 400 });
-        Some(place)
+        let record = image::joining(host, self.w.cluster, &self.member_changes.founders);
+        self.w.cluster_of[host] = record.cluster;
+        self.hosts[host].init(record);
+        self.start_later(host, (1, 50_000));
+        self.member_changes.joining.push((host, kind));
+        self.schedule(60_000, FollowUp::MaintainMembers { rounds: 400 });
+        Some(host)
     }
 
     /// Performs the operators' next pending membership change. Returns true if none remains.
-    pub fn tend_members(&mut self) -> bool {
+    pub fn maintain_members(&mut self) -> bool {
         let table = self.w.table.clone();
-        let Some(leader) = self.ready_leader() else { return self.tending.is_done() };
-        let Some(live) = self.machines[leader].live.as_mut() else { return false };
+        let Some(leader) = self.ready_leader() else { return self.member_changes.is_done() };
+        let Some(live) = self.hosts[leader].process.as_mut() else { return false };
         if live.is_changing() {
             return false;
         }
-        let asked = |(place, _): &&(usize, Kind)| {
-            let id = *place as u64 + 1;
+        let is_pending = |(host, _): &&(usize, Kind)| {
+            let id = *host as u64 + 1;
             table.get(id).is_none() && !table.is_removed(id)
         };
-        if !self.tending.is_done() && live.reader.level() < level::BASE {
+        if !self.member_changes.is_done() && live.reader.level() < level::BASE {
             return false;
         }
-        if let Some((place, _)) = self.tending.joining.iter().find(asked) {
-            let (node_id, peer_address) = (*place as u64 + 1, image::address(*place));
+        if let Some((host, _)) = self.member_changes.joining.iter().find(is_pending) {
+            let (node_id, peer_address) = (*host as u64 + 1, image::address(*host));
             live.change(&mut self.w, MemberChange::AddLearner { node_id, peer_address, incarnation: None });
             return false;
         }
-        let Some(node_id) = self.tending.leaving.iter().find(|l| self.is_to_go(l)).map(|(id, ..)| *id) else {
-            return self.tending.is_done();
+        let Some(node_id) =
+            self.member_changes.leaving.iter().find(|l| self.is_removal_due(l)).map(|(id, ..)| *id)
+        else {
+            return self.member_changes.is_done();
         };
-        let Some(live) = self.machines[leader].live.as_mut() else { return false };
+        let Some(live) = self.hosts[leader].process.as_mut() else { return false };
         if node_id == leader as u64 + 1 {
             live.transfer(&mut self.w, None);
         } else {
@@ -239,35 +241,35 @@ impl World {
 
     /// Records the membership changes that have taken effect, and checks that promoted learners had caught
     /// up.
-    pub fn look_at_members(&mut self) {
+    pub fn observe_members(&mut self) {
         while let Some((node, index)) = self.w.promoted.pop() {
-            self.w.watch.figures.members += 1;
-            let last = match &self.machines[node].live {
+            self.w.watch.stats.members += 1;
+            let last = match &self.hosts[node].process {
                 Some(live) => live.last_index(),
-                None => self.machines[node].log_end().map_or(0, |(_, last)| last),
+                None => self.hosts[node].log_end().map_or(0, |(_, last)| last),
             };
-            if last + CAUGHT_UP + 1 < index && self.is_sound(node) {
+            if last + CAUGHT_UP + 1 < index && self.is_healthy(node) {
                 let detail = format!("node {} was promoted at {index} with a log up to {last}", node + 1);
-                self.w.watch.breach(Invariant::Progress, detail);
+                self.w.watch.violation(Invariant::Progress, detail);
             }
         }
-        if self.tending.is_done() {
+        if self.member_changes.is_done() {
             return;
         }
         let table = self.w.table.clone();
         let w = &mut self.w;
-        self.tending.joining.retain(|(place, kind)| {
-            let id = *place as u64 + 1;
+        self.member_changes.joining.retain(|(host, kind)| {
+            let id = *host as u64 + 1;
             let joined = table.get(id).is_some_and(|m| m.role == MemberRole::Voter);
             if joined && *kind == Kind::Join {
                 w.count(*kind);
             }
             !joined && !table.is_removed(id)
         });
-        self.tending.leaving.retain(|(id, kind, _)| {
+        self.member_changes.leaving.retain(|(id, kind, _)| {
             let gone = table.is_removed(*id);
             if gone {
-                w.watch.figures.members += 1;
+                w.watch.stats.members += 1;
                 w.count(*kind);
             }
             !gone
@@ -275,41 +277,41 @@ impl World {
     }
 
     /// Performs one operator step and schedules the next poll if work remains.
-    pub fn tend_on(&mut self, looks: u32) {
-        if !self.tend_members() && looks > 0 {
-            self.later(LOOK_EVERY_US, Undo::Tend { looks: looks - 1 });
+    pub fn poll_members(&mut self, polls: u32) {
+        if !self.maintain_members() && polls > 0 {
+            self.schedule(POLL_EVERY_US, FollowUp::MaintainMembers { rounds: polls - 1 });
         }
     }
 
     /// Shuts down removed members and hosts of an abandoned cluster. Called when faults end.
     pub fn end_members(&mut self) {
-        for node in 0..self.machines.len() {
-            self.machines[node].held = false;
+        for node in 0..self.hosts.len() {
+            self.hosts[node].held = false;
             if self.w.table.is_removed(node as u64 + 1) || self.is_foreign(node) {
-                self.machines[node].gone = true;
-                self.stop(node, End::Killed);
+                self.hosts[node].gone = true;
+                self.stop(node, ExitKind::Killed);
             }
         }
     }
 
     /// Returns true if the node's `identity` file names an abandoned cluster.
     pub fn is_foreign(&self, node: usize) -> bool {
-        self.w.of[node] != self.w.cluster && !self.w.of[node].is_nil()
+        self.w.cluster_of[node] != self.w.cluster && !self.w.cluster_of[node].is_nil()
     }
 
     /// Returns true if every healthy joining host is a voter and every removal that can be made is complete.
-    pub fn members_at_rest(&self) -> bool {
-        let learners = self.w.table.learners().filter(|id| self.is_sound(*id as usize - 1)).count();
-        let joining = self.tending.joining.iter().filter(|(place, _)| self.is_sound(*place)).count();
-        let leaving = self.tending.leaving.iter().any(|leaving| self.is_to_go(leaving));
+    pub fn members_settled(&self) -> bool {
+        let learners = self.w.table.learners().filter(|id| self.is_healthy(*id as usize - 1)).count();
+        let joining = self.member_changes.joining.iter().filter(|(host, _)| self.is_healthy(*host)).count();
+        let leaving = self.member_changes.leaving.iter().any(|leaving| self.is_removal_due(leaving));
         learners + joining == 0 && !leaving && !self.is_changing()
     }
 
     /// Returns true if a planned removal can proceed: the node is still a member, losing it is safe, and its
     /// replacement has joined.
-    fn is_to_go(&self, (id, _, once): &(u64, Kind, Option<usize>)) -> bool {
+    fn is_removal_due(&self, (id, _, once): &(u64, Kind, Option<usize>)) -> bool {
         let votes =
-            |place: usize| self.w.table.get(place as u64 + 1).is_some_and(|m| m.role == MemberRole::Voter);
+            |host: usize| self.w.table.get(host as u64 + 1).is_some_and(|m| m.role == MemberRole::Voter);
         once.is_none_or(votes) && self.w.table.get(*id).is_some() && self.may_lose(*id as usize - 1)
     }
 
@@ -318,78 +320,78 @@ impl World {
     fn absence(&mut self, kind: Kind, r: &mut ChaCha8Rng) -> Option<String> {
         let leader = self.ready_leader()?;
         let all: Vec<usize> =
-            self.w.voters().into_iter().filter(|n| *n != leader && self.is_sound(*n)).collect();
+            self.w.voters().into_iter().filter(|n| *n != leader && self.is_healthy(*n)).collect();
         let node = *all.choose(r)?;
         // With two of three members away there is no quorum, and the log does not grow.
-        if self.w.voters().len() < 3 || self.is_somebody_away() || self.machines[node].disk.armed.is_some() {
+        if self.w.voters().len() < 3 || self.is_somebody_away() || self.hosts[node].disk.armed.is_some() {
             return None;
         }
-        self.keep_little_log(r);
+        self.shorten_retention(r);
         let again = u32::from(kind == Kind::TwoCopies);
-        self.go_away(Absence { node, kind, looks: AWAY_LOOKS, back: None, again });
+        self.go_away(Absence { node, kind, polls: AWAY_POLLS, back: None, again });
         None
     }
 
-    fn keep_little_log(&mut self, r: &mut ChaCha8Rng) {
+    fn shorten_retention(&mut self, r: &mut ChaCha8Rng) {
         let kept = okno_cluster::core::retention::Retention { tail: r.gen_range(1..=4), bytes_max: 2_000 };
         self.w.retention = (kept, r.gen_range(100..=500));
     }
 
     fn go_away(&mut self, absence: Absence) {
-        self.say(format_args!("n{} is away until it needs a copy: {}", absence.node + 1, absence.kind));
-        self.machines[absence.node].held = true;
-        self.stop(absence.node, End::Killed);
-        self.later(LOOK_EVERY_US, Undo::Absent(absence));
+        self.log(format_args!("n{} is away until it needs a copy: {}", absence.node + 1, absence.kind));
+        self.hosts[absence.node].held = true;
+        self.stop(absence.node, ExitKind::Killed);
+        self.schedule(POLL_EVERY_US, FollowUp::Absent(absence));
     }
 
     /// Polls a member that is absent or has just returned.
-    pub fn absent_on(&mut self, mut absence: Absence) {
+    pub fn poll_absence(&mut self, mut absence: Absence) {
         let node = absence.node;
-        if self.w.table.get(node as u64 + 1).is_none() || !self.is_sound(node) || self.is_foreign(node) {
-            self.machines[node].held = false;
-            self.machines[node].disk.armed = None;
+        if self.w.table.get(node as u64 + 1).is_none() || !self.is_healthy(node) || self.is_foreign(node) {
+            self.hosts[node].held = false;
+            self.hosts[node].disk.armed = None;
             return;
         }
         let before = match absence.back {
             None => return self.still_away(absence),
             Some(before) => before,
         };
-        let installs = self.machines[node].copies_installed();
-        absence.looks = absence.looks.saturating_sub(1);
-        if installs == before && absence.looks > 0 {
-            return self.later(LOOK_EVERY_US, Undo::Absent(absence));
+        let installs = self.hosts[node].snapshots_installed();
+        absence.polls = absence.polls.saturating_sub(1);
+        if installs == before && absence.polls > 0 {
+            return self.schedule(POLL_EVERY_US, FollowUp::Absent(absence));
         }
-        self.machines[node].disk.armed = None;
+        self.hosts[node].disk.armed = None;
         if installs == before || absence.kind != Kind::TwoCopies {
             return;
         }
         if absence.again == 0 {
             return self.w.count(absence.kind);
         }
-        self.go_away(Absence { looks: AWAY_LOOKS, back: None, again: absence.again - 1, ..absence });
+        self.go_away(Absence { polls: AWAY_POLLS, back: None, again: absence.again - 1, ..absence });
     }
 
     fn still_away(&mut self, mut absence: Absence) {
         let node = absence.node;
-        let Some((_, last)) = self.machines[node].log_end() else { return };
-        let live = self.ready_leader().and_then(|leader| self.machines[leader].live.as_ref());
+        let Some((_, last)) = self.hosts[node].log_end() else { return };
+        let live = self.ready_leader().and_then(|leader| self.hosts[leader].process.as_ref());
         let needs = live.is_some_and(|live| live.first_index() > last + 1);
-        absence.looks = absence.looks.saturating_sub(1);
-        if !needs && absence.looks > 0 {
-            return self.later(LOOK_EVERY_US, Undo::Absent(absence));
+        absence.polls = absence.polls.saturating_sub(1);
+        if !needs && absence.polls > 0 {
+            return self.schedule(POLL_EVERY_US, FollowUp::Absent(absence));
         }
-        self.machines[node].held = false;
+        self.hosts[node].held = false;
         if needs {
             match absence.kind {
                 Kind::Away => self.w.count(Kind::Away),
                 Kind::TwoCopies => {}
-                kind => self.machines[node].disk.armed = Some(kind),
+                kind => self.hosts[node].disk.armed = Some(kind),
             }
         }
         self.start_later(node, (1, 20_000));
         if needs {
-            let back = Some(self.machines[node].copies_installed());
-            self.later(LOOK_EVERY_US, Undo::Absent(Absence { looks: BACK_LOOKS, back, ..absence }));
+            let back = Some(self.hosts[node].snapshots_installed());
+            self.schedule(POLL_EVERY_US, FollowUp::Absent(Absence { polls: BACK_POLLS, back, ..absence }));
         }
     }
 
@@ -400,59 +402,58 @@ impl World {
     /// most advanced log.
     fn recover(&mut self, r: &mut ChaCha8Rng) -> Option<String> {
         self.ready_leader()?;
-        if self.tending.recovered || self.w.bad_clocks() > 0 || self.w.tune.from_nothing {
+        if self.member_changes.recovered || self.w.bad_clocks() > 0 || self.w.tune.from_scratch {
             return None;
         }
-        let how = if r.gen_bool(0.5) { End::Killed } else { End::PowerLost };
-        for node in 0..self.machines.len() {
+        let how = if r.gen_bool(0.5) { ExitKind::Killed } else { ExitKind::PowerLost };
+        for node in 0..self.hosts.len() {
             self.stop(node, how);
         }
-        let furthest = |node: &usize| self.machines[*node].log_end();
+        let furthest = |node: &usize| self.hosts[*node].log_end();
         let survivor =
-            (0..self.machines.len()).filter(|n| self.is_sound_voter(*n)).max_by_key(|n| furthest(n))?;
+            (0..self.hosts.len()).filter(|n| self.is_healthy_voter(*n)).max_by_key(|n| furthest(n))?;
         let applied = self.w.watch.last();
         let cluster = Uuid::from_u128(0x0c1_0000 + u128::from(r.r#gen::<u32>()));
         let incarnation = Uuid::from_u128(0xC000 + u128::from(r.r#gen::<u32>()));
         if r.gen_bool(0.3) {
             // A recovery interrupted before `identity` is written must change nothing.
-            let before = self.machines[survivor].identity();
+            let before = self.hosts[survivor].identity();
             self.recover_at(survivor, cluster, incarnation, true);
-            if self.machines[survivor].identity() != before {
+            if self.hosts[survivor].identity() != before {
                 let detail = "a recovery that was broken off has changed the survivor".to_owned();
-                self.w.watch.breach(Invariant::StopsWhenWrong, detail);
+                self.w.watch.violation(Invariant::StopsWhenWrong, detail);
             }
         }
         let index = self.recover_at(survivor, cluster, incarnation, false)?;
-        self.tending.recovered = true;
-        self.w.watch.services.iter_mut().for_each(Services::recovered);
-        self.tending.joining.clear();
-        self.tending.leaving.clear();
-        self.tending.founders =
+        self.member_changes.recovered = true;
+        self.w.watch.services.iter_mut().for_each(ServiceCheckers::recovered);
+        self.member_changes.joining.clear();
+        self.member_changes.leaving.clear();
+        self.member_changes.founders =
             vec![Member { node_id: survivor as u64 + 1, peer_address: image::address(survivor) }];
-        (self.w.cluster, self.w.of[survivor]) = (cluster, cluster);
+        (self.w.cluster, self.w.cluster_of[survivor]) = (cluster, cluster);
         self.w.net.forget();
         let was: Vec<usize> =
-            (0..self.machines.len()).filter(|n| *n != survivor && !self.w.of[*n].is_nil()).collect();
+            (0..self.hosts.len()).filter(|n| *n != survivor && !self.w.cluster_of[*n].is_nil()).collect();
         for node in &was {
-            self.machines[*node].gone |= true;
-            self.machines[*node].held = false;
+            self.hosts[*node].gone |= true;
+            self.hosts[*node].held = false;
         }
-        let engine = self.machines[survivor].engine()?;
+        let engine = self.hosts[survivor].engine()?;
         match LogStore::open(Arc::new(engine)) {
             Ok(log) if log.last_index() == index => {}
             _ => {
                 let detail = format!("what was recovered does not end at {index}, as was said");
-                self.w.watch.breach(Invariant::Acknowledged, detail);
+                self.w.watch.violation(Invariant::Acknowledged, detail);
             }
         }
         self.start_later(survivor, (1, 50_000));
         // An undamaged host of the abandoned cluster may come back, since it is not a majority by itself. It
         // must not if its log may contain a membership change, because it could then legitimately continue as
         // the old cluster.
-        let may_come =
-            |n: &&usize| !self.machines[**n].damaged && !self.machines[**n].holds_change_after(applied);
+        let may_come = |n: &&usize| !self.hosts[**n].damaged && !self.hosts[**n].holds_change_after(applied);
         if let Some(ghost) = was.iter().find(may_come).copied() {
-            self.later(300_000, Undo::Ghost { node: ghost, over: false });
+            self.schedule(300_000, FollowUp::Ghost { node: ghost, over: false });
         }
         for _ in 0..2 {
             self.join(Kind::Recover);
@@ -462,19 +463,25 @@ impl World {
 
     /// Returns true if a forced recovery happened in this run.
     pub fn was_recovered(&self) -> bool {
-        let generations = self.machines.iter().filter_map(|machine| machine.identity());
+        let generations = self.hosts.iter().filter_map(|machine| machine.identity());
         generations.map(|record| record.later.generation).any(|generation| generation > FIRST_GENERATION)
     }
 
     /// Recovers a node as `oknoctl recover` does: on a copy of the database, followed by one write of
-    /// `identity`. Returns the last recovered index. With `broken_off`, stops before that write.
-    fn recover_at(&mut self, node: usize, cluster: Uuid, incarnation: Uuid, broken_off: bool) -> Option<u64> {
-        let old = self.machines[node].identity()?;
-        let live = self.machines[node].engine()?;
+    /// `identity`. Returns the last recovered index. With `interrupted`, stops before that write.
+    fn recover_at(
+        &mut self,
+        node: usize,
+        cluster: Uuid,
+        incarnation: Uuid,
+        interrupted: bool,
+    ) -> Option<u64> {
+        let old = self.hosts[node].identity()?;
+        let live = self.hosts[node].engine()?;
         let generation = old.later.generation + 1;
         let copy = live.crash(live.unsynced());
-        let shadow = self.watch_the_rest(node, &old, &copy)?;
-        let recovered = rest_of(&copy, &old).and_then(|term| {
+        let shadow = self.observe_log_tail(node, &old, &copy)?;
+        let recovered = apply_log_tail(&copy, &old).and_then(|term| {
             let own = PlannedMember { node_id: old.node_id, peer_address: image::address(node), incarnation };
             let plan = RecoverPlan { cluster, generation, members: vec![own], node_id: old.node_id };
             convert(&copy, &plan, &IdentityRecord { term, ..old.clone() })
@@ -483,35 +490,35 @@ impl World {
             Ok(recovered) => recovered,
             Err(error) => {
                 let detail = format!("sound node {} cannot be recovered: {error}", node + 1);
-                self.w.watch.breach(Invariant::StopsWhenWrong, detail);
+                self.w.watch.violation(Invariant::StopsWhenWrong, detail);
                 return None;
             }
         };
         if (recovered.index, recovered.chain) != shadow {
             let detail = format!("recovery ends at {}, applying ends at {}", recovered.index, shadow.0);
-            self.w.watch.breach(Invariant::SameState, detail);
+            self.w.watch.violation(Invariant::SameState, detail);
         }
         if recovered.index < self.w.watch.last() {
             let detail =
                 format!("{} entries were applied, {} recovered", self.w.watch.last(), recovered.index);
-            self.w.watch.breach(Invariant::Acknowledged, detail);
+            self.w.watch.violation(Invariant::Acknowledged, detail);
         }
         let name = format!("db-recovered-{generation}");
-        self.machines[node].store.put(&name, copy);
-        if broken_off {
+        self.hosts[node].store.put(&name, copy);
+        if interrupted {
             return None;
         }
         let mut new = recovered.identity;
         new.live_directory = name;
-        let mut identity = Identity::open(Box::new(self.machines[node].medium.clone())).ok()?;
+        let mut identity = Identity::open(Box::new(self.hosts[node].medium.clone())).ok()?;
         identity.update(|r| *r = IdentityRecord { sequence: r.sequence, ..new }).ok()?;
-        self.machines[node].incarnation = incarnation;
+        self.hosts[node].incarnation = incarnation;
         Some(recovered.index)
     }
 
     /// Applies the unapplied log tail to a copy of the database, so that the invariant monitor sees these
     /// entries too. Returns the last index and its chain hash.
-    fn watch_the_rest(
+    fn observe_log_tail(
         &mut self,
         node: usize,
         old: &IdentityRecord,
@@ -521,7 +528,7 @@ impl World {
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let mut opened = open(&shadow, old, timing(0), 0, &logger).ok()?;
         let last = opened.log.last_index();
-        while opened.state.mark().index < last {
+        while opened.state.position().index < last {
             let entries = steps::next_slice(&opened.state, &opened.log, last).ok()?;
             let slice = match entries.first().map(|e| e.kind) {
                 Some(EntryKind::Configuration) => {
@@ -530,28 +537,28 @@ impl World {
                 _ => opened.state.apply(&entries, last),
             };
             let slice = slice.ok()?;
-            self.w.watch.applied(node, &entries, &slice, opened.state.mark().chain);
+            self.w.watch.applied(node, &entries, &slice, opened.state.position().chain);
         }
-        let mark = opened.state.mark();
+        let mark = opened.state.position();
         Some((mark.index, mark.chain))
     }
 
     /// Starts a host of the abandoned cluster or, if `over` is true, shuts it down again.
-    pub fn ghost_on(&mut self, node: usize, over: bool) {
+    pub fn toggle_ghost(&mut self, node: usize, over: bool) {
         if !self.is_foreign(node) {
             return;
         }
-        self.machines[node].gone = over;
+        self.hosts[node].gone = over;
         if over {
-            return self.stop(node, End::Killed);
+            return self.stop(node, ExitKind::Killed);
         }
-        self.say(format_args!("n{} comes back from the cluster that was given up", node + 1));
+        self.log(format_args!("n{} comes back from the cluster that was given up", node + 1));
         self.start(node);
-        self.later(GHOST_US, Undo::Ghost { node, over: true });
+        self.schedule(GHOST_US, FollowUp::Ghost { node, over: true });
     }
 }
 
-impl Tending {
+impl MemberChanges {
     pub fn new(founders: Vec<Member>) -> Self {
         Self { founders, ..Self::default() }
     }
@@ -563,7 +570,10 @@ impl Tending {
 
 /// Applies the rest of the log, as recovery does, and returns the highest term that the node may have taken
 /// part in.
-fn rest_of(engine: &MemoryEngine, old: &IdentityRecord) -> Result<u64, okno_storage::error::StorageError> {
+fn apply_log_tail(
+    engine: &MemoryEngine,
+    old: &IdentityRecord,
+) -> Result<u64, okno_storage::error::StorageError> {
     use okno_storage::state::{Genesis, StateStore};
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
     let log = LogStore::open(shared.clone())?;

@@ -7,11 +7,11 @@
 
 use crate::{
     office,
-    services::{Facts, Services},
+    services::{Facts, ServiceCheckers},
 };
 use okno_checks::{
     breaches::Breaches,
-    invariants::{Invariant, Verdict},
+    invariants::{CheckResult, Invariant},
     office::Ledger,
 };
 use okno_storage::{
@@ -30,7 +30,7 @@ struct Row {
 }
 
 #[derive(Debug, Default)]
-pub struct Watch {
+pub struct Monitor {
     /// The leader of each term.
     leaders: BTreeMap<u64, usize>,
     /// The candidate that each (node, term) voted for.
@@ -44,22 +44,22 @@ pub struct Watch {
     timers: BTreeSet<TimerKey>,
     /// The number of success responses for each acknowledged log index.
     acknowledged: BTreeMap<u64, u64>,
-    breaches: Breaches,
+    violations: Breaches,
     broken: BTreeSet<Invariant>,
-    pub figures: Figures,
+    pub stats: Stats,
     /// The checkers of the run's hall and channels, if it has any.
-    pub services: Option<Services>,
+    pub services: Option<ServiceCheckers>,
     /// The checker of the run's office, if it has one.
     pub office: Option<Ledger>,
     /// File commits, with their indexes, that the world has not processed yet.
-    pub of_files: Vec<(u64, Commit)>,
+    pub file_commits: Vec<(u64, Commit)>,
     /// The highest size seen and the limit of each bounded resource, by name.
     peaks: BTreeMap<&'static str, (usize, usize)>,
 }
 
 /// Counters of internal events. Reports use them to show that runs reach the intended situations.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Figures {
+pub struct Stats {
     pub applied: u64,
     pub duplicates: u64,
     pub fenced: u64,
@@ -74,9 +74,9 @@ pub struct Figures {
     pub markers: u64,
     pub acknowledged: u64,
     /// The number of log truncations.
-    pub cuts: u64,
+    pub truncations: u64,
     /// The number of snapshots taken. `installed` counts those installed.
-    pub copies: u64,
+    pub snapshots: u64,
     pub installed: u64,
     /// The number of hellos rejected because they came from an abandoned cluster.
     pub foreign: u64,
@@ -92,7 +92,7 @@ pub struct Figures {
     pub files_unsynced: u64,
 }
 
-impl Figures {
+impl Stats {
     pub fn add(&mut self, other: &Self) {
         self.applied += other.applied;
         self.duplicates += other.duplicates;
@@ -107,8 +107,8 @@ impl Figures {
         self.quarantines += other.quarantines;
         self.markers += other.markers;
         self.acknowledged += other.acknowledged;
-        self.cuts += other.cuts;
-        self.copies += other.copies;
+        self.truncations += other.truncations;
+        self.snapshots += other.snapshots;
         self.installed += other.installed;
         self.foreign += other.foreign;
         self.members += other.members;
@@ -120,7 +120,7 @@ impl Figures {
     }
 }
 
-impl Watch {
+impl Monitor {
     /// Initialises the monitor from a state that has applied up to `base`.
     pub fn begin(&mut self, base: u64, time_ms: i64, outbox: Vec<MessageKey>, timers: Vec<TimerKey>) {
         (self.base, self.time_ms) = (base, time_ms);
@@ -128,9 +128,9 @@ impl Watch {
         self.timers = timers.into_iter().collect();
     }
 
-    pub fn breach(&mut self, id: Invariant, detail: String) {
+    pub fn violation(&mut self, id: Invariant, detail: String) {
         self.broken.insert(id);
-        self.breaches.add(id, detail);
+        self.violations.add(id, detail);
     }
 
     pub fn broken(&self) -> bool {
@@ -142,12 +142,12 @@ impl Watch {
             services.leads(term);
         }
         let known = *self.leaders.entry(term).or_insert_with(|| {
-            self.figures.terms += 1;
+            self.stats.terms += 1;
             node
         });
         if known != node {
             let detail = format!("nodes {} and {} both led in term {term}", known + 1, node + 1);
-            self.breach(Invariant::OneLeader, detail);
+            self.violation(Invariant::OneLeader, detail);
         }
     }
 
@@ -160,20 +160,20 @@ impl Watch {
         let known = *self.votes.entry((node, term)).or_insert(vote);
         if known != vote {
             let detail = format!("node {} voted for {known} and for {vote} in term {term}", node + 1);
-            self.breach(Invariant::OneLeader, detail);
+            self.violation(Invariant::OneLeader, detail);
         }
     }
 
     /// Checks that a restarted process has not forgotten the last term and vote that it sent to its peers.
     pub fn begins_with(&mut self, node: usize, term: u64, vote: u64) {
-        let told = self.votes.range((node, 0)..=(node, u64::MAX)).next_back();
-        let Some((&(_, told), &given)) = told else { return };
-        if term < told || (term == told && vote != given) {
+        let reported = self.votes.range((node, 0)..=(node, u64::MAX)).next_back();
+        let Some((&(_, reported), &given)) = reported else { return };
+        if term < reported || (term == reported && vote != given) {
             let detail = format!(
-                "node {} begins in term {term} with a vote for {vote}: it forgot its vote for {given} in term {told}",
+                "node {} begins in term {term} with a vote for {vote}: it forgot its vote for {given} in term {reported}",
                 node + 1
             );
-            self.breach(Invariant::OneLeader, detail);
+            self.violation(Invariant::OneLeader, detail);
         }
     }
 
@@ -181,10 +181,10 @@ impl Watch {
     /// end of the slice.
     pub fn applied(&mut self, node: usize, entries: &[LogEntry], slice: &AppliedSlice, chain: [u8; 32]) {
         for (entry, applied) in entries.iter().zip(&slice.entries) {
-            let Some(place) = applied.index.checked_sub(self.base + 1) else { continue };
-            let place = usize::try_from(place).unwrap_or(usize::MAX);
+            let Some(offset) = applied.index.checked_sub(self.base + 1) else { continue };
+            let offset = usize::try_from(offset).unwrap_or(usize::MAX);
             let code = applied.outcome.code();
-            match self.rows.get(place) {
+            match self.rows.get(offset) {
                 Some(row) if row.term == applied.term && row.code == code => {}
                 Some(row) => {
                     let detail = format!(
@@ -195,36 +195,36 @@ impl Watch {
                         row.code,
                         row.term
                     );
-                    self.breach(Invariant::SameState, detail);
+                    self.violation(Invariant::SameState, detail);
                 }
                 None => {
-                    if place != self.rows.len() {
+                    if offset != self.rows.len() {
                         let detail = format!(
                             "node {} applied entry {} though {} was applied by nobody",
                             node + 1,
                             applied.index,
                             self.base + 1 + self.rows.len() as u64
                         );
-                        self.breach(Invariant::SameState, detail);
+                        self.violation(Invariant::SameState, detail);
                         return;
                     }
                     self.rows.push(Row { term: applied.term, code, chain: None });
-                    self.first(entry, &applied.outcome);
+                    self.first_applied(entry, &applied.outcome);
                 }
             }
         }
-        let Some(place) = slice.last.checked_sub(self.base + 1) else { return };
-        if let Some(row) = self.rows.get_mut(usize::try_from(place).unwrap_or(usize::MAX)) {
+        let Some(offset) = slice.last.checked_sub(self.base + 1) else { return };
+        if let Some(row) = self.rows.get_mut(usize::try_from(offset).unwrap_or(usize::MAX)) {
             match row.chain {
                 None => row.chain = Some(chain),
                 Some(known) if known != chain => {
                     let detail = format!("node {}'s hash chain differs at {}", node + 1, slice.last);
-                    self.breach(Invariant::SameState, detail);
+                    self.violation(Invariant::SameState, detail);
                 }
                 Some(_) => {}
             }
         }
-        self.figures.markers += u64::from(slice.marker.is_some());
+        self.stats.markers += u64::from(slice.marker.is_some());
     }
 
     /// Checks that no log entry uses an encoding above the feature level in force at the end of its slice.
@@ -236,17 +236,17 @@ impl Watch {
                     "entry {} is in a form of level {needed}, and the cluster is at level {level}",
                     entry.index
                 );
-                self.breach(Invariant::LevelFirst, detail);
+                self.violation(Invariant::LevelFirst, detail);
             }
         }
     }
 
     /// Tracks and checks an entry's effects, such as messages and timers, when the first node applies it.
-    fn first(&mut self, entry: &LogEntry, outcome: &Outcome) {
+    fn first_applied(&mut self, entry: &LogEntry, outcome: &Outcome) {
         match outcome {
-            Outcome::Applied => self.figures.applied += 1,
-            Outcome::Duplicate(_) => self.figures.duplicates += 1,
-            Outcome::Fenced(_) => self.figures.fenced += 1,
+            Outcome::Applied => self.stats.applied += 1,
+            Outcome::Duplicate(_) => self.stats.duplicates += 1,
+            Outcome::Fenced(_) => self.stats.fenced += 1,
             Outcome::NoCommit => {}
         }
         if *outcome != Outcome::Applied {
@@ -256,33 +256,33 @@ impl Watch {
             Ok(commit) => commit,
             Err(error) => {
                 let detail = format!("entry {} applied and cannot be decoded: {error}", entry.index);
-                return self.breach(Invariant::SameState, detail);
+                return self.violation(Invariant::SameState, detail);
             }
         };
         self.time_ms = self.time_ms.max(commit.time_ms);
         for key in &commit.consumed {
-            self.figures.consumed += 1;
+            self.stats.consumed += 1;
             if !self.outbox.remove(key) {
                 let detail = format!("entry {} consumes {key:?}, which is not there", entry.index);
-                self.breach(Invariant::MessagesOnce, detail);
+                self.violation(Invariant::MessagesOnce, detail);
             }
         }
         match &commit.system {
             Some(SystemOp::BuryMessage { message, .. }) => {
-                self.figures.buried += 1;
+                self.stats.buried += 1;
                 if !self.outbox.remove(message) {
                     let detail = format!("entry {} buries {message:?}, which is not there", entry.index);
-                    self.breach(Invariant::MessagesOnce, detail);
+                    self.violation(Invariant::MessagesOnce, detail);
                 }
             }
-            Some(SystemOp::Quarantine { .. }) => self.figures.quarantines += 1,
+            Some(SystemOp::Quarantine { .. }) => self.stats.quarantines += 1,
             _ => {}
         }
         for message in &commit.sent {
-            self.figures.sent += 1;
+            self.stats.sent += 1;
             if !self.outbox.insert(message.key.clone()) {
                 let detail = format!("entry {} sends {:?} again", entry.index, message.key);
-                self.breach(Invariant::MessagesOnce, detail);
+                self.violation(Invariant::MessagesOnce, detail);
             }
         }
         for change in &commit.timers {
@@ -290,59 +290,59 @@ impl Watch {
         }
         if let Some(services) = &mut self.services {
             services.committed(entry.index, &commit, self.time_ms);
-            self.judge_services();
+            self.check_services();
         }
         if let Some(Err(error)) = self.office.as_mut().map(|ledger| office::check::committed(ledger, &commit))
         {
-            self.breach(Invariant::SameState, format!("entry {} cannot be read: {error}", entry.index));
+            self.violation(Invariant::SameState, format!("entry {} cannot be read: {error}", entry.index));
         }
-        self.judge_office();
+        self.check_office();
         if commit.entity.kind() == okno_domain::entity::Kind::File.name() {
-            self.of_files.push((entry.index, commit));
+            self.file_commits.push((entry.index, commit));
         }
     }
 
     /// Collects the violations found by the hall and channel checkers.
-    pub fn judge_services(&mut self) {
-        let found = self.services.as_mut().map(Services::take_breaches).unwrap_or_default();
+    pub fn check_services(&mut self) {
+        let found = self.services.as_mut().map(ServiceCheckers::take_violations).unwrap_or_default();
         for (id, detail) in found {
-            self.breach(id, detail);
+            self.violation(id, detail);
         }
     }
 
     /// Collects the violations found by the office checker.
-    pub fn judge_office(&mut self) {
+    pub fn check_office(&mut self) {
         for (id, detail) in self.office.as_mut().map(Ledger::take_breaches).unwrap_or_default() {
-            self.breach(id, detail);
+            self.violation(id, detail);
         }
     }
 
     pub fn facts(&self) -> Facts {
         let office = self.office.as_ref().map(Ledger::facts).unwrap_or_default();
-        Facts { office, ..self.services.as_ref().map(Services::facts).unwrap_or_default() }
+        Facts { office, ..self.services.as_ref().map(ServiceCheckers::facts).unwrap_or_default() }
     }
 
     fn timer(&mut self, index: u64, change: &TimerChange) {
         match change {
             TimerChange::Set(key) => {
-                self.figures.timers_set += 1;
+                self.stats.timers_set += 1;
                 if !self.timers.insert(key.clone()) {
-                    self.breach(Invariant::TimersOnce, format!("entry {index} sets {key:?} again"));
+                    self.violation(Invariant::TimersOnce, format!("entry {index} sets {key:?} again"));
                 }
             }
             TimerChange::Clear(key) => {
-                self.figures.timers_cleared += u64::from(self.timers.remove(key));
+                self.stats.timers_cleared += u64::from(self.timers.remove(key));
             }
             TimerChange::Fire(key) => {
-                self.figures.timers_fired += 1;
+                self.stats.timers_fired += 1;
                 if !self.timers.remove(key) {
-                    self.breach(
+                    self.violation(
                         Invariant::TimersOnce,
                         format!("entry {index} fires {key:?}, which is not set"),
                     );
                 } else if self.time_ms < key.due_ms {
                     let early = key.due_ms - self.time_ms;
-                    self.breach(
+                    self.violation(
                         Invariant::TimersOnce,
                         format!("entry {index} fires {key:?} {early} ms early"),
                     );
@@ -358,13 +358,13 @@ impl Watch {
             let ahead = time_ms - bound_ms;
             let detail =
                 format!("node {} stamps {ahead} ms beyond the median of the clocks it hears", node + 1);
-            self.breach(Invariant::TimersOnce, detail);
+            self.violation(Invariant::TimersOnce, detail);
         }
     }
 
     /// Records that a caller received a success response for the entry at `index`.
     pub fn acknowledged(&mut self, index: u64) {
-        self.figures.acknowledged += 1;
+        self.stats.acknowledged += 1;
         *self.acknowledged.entry(index).or_default() += 1;
     }
 
@@ -374,7 +374,7 @@ impl Watch {
         if value > peak.0 {
             *peak = (value, bound);
             if value > bound {
-                self.breach(Invariant::MemoryBounded, format!("{name}: {value}, bounded by {bound}"));
+                self.violation(Invariant::MemoryBounded, format!("{name}: {value}, bounded by {bound}"));
             }
         }
     }
@@ -407,10 +407,10 @@ impl Watch {
     }
 
     /// Returns one result for each invariant that the monitor checks.
-    pub fn verdicts(&self) -> Vec<Verdict> {
-        let f = &self.figures;
+    pub fn results(&self) -> Vec<CheckResult> {
+        let f = &self.stats;
         let Facts { hall, exchange, office } = self.facts();
-        let sound = |id: Invariant| match id {
+        let summary = |id: Invariant| match id {
             Invariant::OneLeader => Some(format!("{} terms had a leader", f.terms)),
             Invariant::SameState => Some(format!("{} entries applied, the same everywhere", self.rows.len())),
             Invariant::MessagesOnce => {
@@ -426,7 +426,7 @@ impl Watch {
             Invariant::StopsWhenWrong => Some("no sound node stopped, no damaged one served".into()),
             Invariant::LevelFirst => Some(format!("{} entries in forms their level allows", self.rows.len())),
             Invariant::NeighboursUnharmed => Some("no panic ended a process".into()),
-            Invariant::TicketKept => Some(format!("{} tickets, {} times told of", hall.taken, hall.told)),
+            Invariant::TicketKept => Some(format!("{} tickets, {} times told of", hall.taken, hall.reported)),
             Invariant::TicketOnce => Some(format!("{} calls, {} visits", hall.called, hall.served)),
             Invariant::NumbersUnique => Some(format!("{} numbers", hall.taken)),
             Invariant::SlotOnce => Some(format!("{} slots booked", hall.slots)),
@@ -437,7 +437,7 @@ impl Watch {
             }
             Invariant::OutsideOnce => Some(format!(
                 "{} events taken, {} told, {} refused to strangers",
-                hall.outside, hall.told_outside, hall.foreign
+                hall.outside, hall.sent_outside, hall.foreign
             )),
             Invariant::AnsweredOnce => {
                 Some(format!("{} requests, {} answered", exchange.asked, exchange.answered))
@@ -469,10 +469,10 @@ impl Watch {
             )),
             Invariant::OfficeKept | Invariant::OfficeOrder => Some(format!(
                 "{} done by the cluster, {} alone, {} on both sides; {} tasks",
-                office.linked, office.alone, office.crossed, office.tasks
+                office.linked, office.offline, office.crossed, office.tasks
             )),
             Invariant::ReceiptTrue | Invariant::CaseNumberOnce => {
-                Some(format!("{} receipts, {} given alone", office.receipts, office.receipts_alone))
+                Some(format!("{} receipts, {} given alone", office.receipts, office.receipts_offline))
             }
             Invariant::OfficeGoesOn => {
                 Some(format!("{} waited, {} ms at most", office.waits, office.wait_max_ms))
@@ -484,16 +484,16 @@ impl Watch {
         Invariant::ALL
             .iter()
             .filter_map(|id| {
-                let told: Vec<&str> = self
-                    .breaches
+                let reported: Vec<&str> = self
+                    .violations
                     .iter()
                     .filter(|(of, _)| of == id)
                     .map(|(_, detail)| detail.as_str())
                     .collect();
                 if self.broken.contains(id) {
-                    return Some(Verdict { id: *id, held: false, detail: told.join("; ") });
+                    return Some(CheckResult { id: *id, held: false, detail: reported.join("; ") });
                 }
-                sound(*id).map(|detail| Verdict { id: *id, held: true, detail })
+                summary(*id).map(|detail| CheckResult { id: *id, held: true, detail })
             })
             .collect()
     }

@@ -10,11 +10,11 @@
 use crate::{
     core::Core,
     port::{self, CommandRequest},
-    queue::{To, What},
+    queue::{Recipient, SimEvent},
 };
 use bytes::Bytes;
 use okno_cluster::transport::{Gossip, Hello};
-use okno_storage::snapshot::Wanted;
+use okno_storage::snapshot::ChunkPosition;
 use raft::eraftpb::Message;
 use rand::Rng;
 use std::{
@@ -34,7 +34,7 @@ pub const KNOWN_DOWN_US: u64 = 2_000_000;
 
 /// The sender or receiver of a packet. Nodes are identified by zero-based host index.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
+pub enum Endpoint {
     Node(usize),
     Client(usize),
 }
@@ -56,23 +56,23 @@ pub enum Packet {
     /// Rejects a hello because its sender was removed from the cluster.
     Removed,
     /// Starts a snapshot transfer.
-    CopyBegin {
+    SnapshotBegin {
         transfer: u64,
         manifest: Bytes,
         message: Box<Message>,
     },
     /// The snapshot receiver requests the next chunk.
-    CopyWanted {
+    SnapshotWanted {
         transfer: u64,
-        wanted: Wanted,
+        wanted: ChunkPosition,
     },
-    CopyChunk {
+    SnapshotChunk {
         transfer: u64,
-        at: Wanted,
+        at: ChunkPosition,
         data: Bytes,
         crc: u32,
     },
-    CopyDone {
+    SnapshotDone {
         transfer: u64,
         installed: bool,
     },
@@ -94,20 +94,20 @@ pub enum Packet {
         query: Box<dyn port::Query>,
     },
     /// A one-way message from a program attached to the node.
-    Word(port::Word),
+    Notice(port::Notice),
     /// Reports to the leader the workstations attached to a node, each with how long it still counts as
     /// attached.
     Attendance(Vec<(String, u64)>),
-    /// A query about deliveries to the leader's lease task. `DeliveriesTold` is the response.
+    /// A query about deliveries to the leader's lease task. `DeliveriesResponse` is the response.
     Deliveries {
         id: u64,
-        ask: okno_runtime::channels::Ask,
+        query: okno_runtime::channels::LeaderRequest,
     },
-    DeliveriesTold {
+    DeliveriesResponse {
         id: u64,
-        told: okno_runtime::channels::LeaderAnswer,
+        response: okno_runtime::channels::LeaderResponse,
     },
-    Answer(Box<port::Event>),
+    Response(Box<port::Event>),
 }
 
 impl fmt::Debug for Packet {
@@ -129,12 +129,12 @@ impl fmt::Debug for Packet {
             Self::Hello { .. } => write!(f, "hello"),
             Self::Disowned => write!(f, "refused: another incarnation"),
             Self::Removed => write!(f, "refused: removed"),
-            Self::CopyBegin { transfer, .. } => write!(f, "copy {transfer} begins"),
-            Self::CopyWanted { transfer, wanted } => write!(f, "copy {transfer} wants {wanted:?}"),
-            Self::CopyChunk { transfer, at, data, .. } => {
+            Self::SnapshotBegin { transfer, .. } => write!(f, "copy {transfer} begins"),
+            Self::SnapshotWanted { transfer, wanted } => write!(f, "copy {transfer} wants {wanted:?}"),
+            Self::SnapshotChunk { transfer, at, data, .. } => {
                 write!(f, "copy {transfer} {at:?} +{}", data.len())
             }
-            Self::CopyDone { transfer, installed } => write!(f, "copy {transfer} installed: {installed}"),
+            Self::SnapshotDone { transfer, installed } => write!(f, "copy {transfer} installed: {installed}"),
             Self::Forward { id, .. } => write!(f, "forward {id}"),
             Self::Forwarded { id, result } => {
                 write!(f, "answer to forward {id}{}", if result.is_none() { ": refused" } else { "" })
@@ -147,19 +147,19 @@ impl fmt::Debug for Packet {
                 )
             }
             Self::Read { attempt, .. } => write!(f, "read, attempt {attempt}"),
-            Self::Word(word) => write!(f, "{word:?}"),
-            Self::Attendance(standing) => write!(f, "attendance {standing:?}"),
-            Self::Deliveries { id, ask } => write!(f, "question {id}: {ask:?}"),
-            Self::DeliveriesTold { id, told } => write!(f, "answer to question {id}: {told:?}"),
-            Self::Answer(event) => write!(f, "{event:?}"),
+            Self::Notice(notice) => write!(f, "{notice:?}"),
+            Self::Attendance(stations) => write!(f, "attendance {stations:?}"),
+            Self::Deliveries { id, query } => write!(f, "question {id}: {query:?}"),
+            Self::DeliveriesResponse { id, response } => write!(f, "answer to question {id}: {response:?}"),
+            Self::Response(event) => write!(f, "{event:?}"),
         }
     }
 }
 
 #[derive(Debug)]
 pub struct Arrival {
-    pub from: End,
-    pub to: End,
+    pub from: Endpoint,
+    pub to: Endpoint,
     /// The epoch of the connection that carries the packet. With `None`, the packet survives connection
     /// resets.
     epoch: Option<u32>,
@@ -310,8 +310,12 @@ impl Core {
         at
     }
 
-    fn arrive(&mut self, at: u64, from: End, to: End, epoch: Option<u32>, packet: Packet) {
-        self.queue.push(at, To::World, What::Arrive(Box::new(Arrival { from, to, epoch, packet })));
+    fn arrive(&mut self, at: u64, from: Endpoint, to: Endpoint, epoch: Option<u32>, packet: Packet) {
+        self.queue.push(
+            at,
+            Recipient::World,
+            SimEvent::Arrive(Box::new(Arrival { from, to, epoch, packet })),
+        );
     }
 
     /// Sends a node's raft messages: one packet per receiver, or one per message if the link is faulty or
@@ -331,8 +335,8 @@ impl Core {
                 continue;
             }
             let link = self.net.link(from, to);
-            let troubled = link.loss_pm + link.duplicate_pm + link.reorder_pm > 0;
-            if !troubled && !self.net.keep_old {
+            let faulty = link.loss_pm + link.duplicate_pm + link.reorder_pm > 0;
+            if !faulty && !self.net.keep_old {
                 self.send_batch(from, to, messages, true);
                 continue;
             }
@@ -367,23 +371,23 @@ impl Core {
         let link = self.net.link(from, to);
         let (cut, epoch) = (link.cut, link.epoch);
         if cut.is_none() {
-            self.arrive(at, End::Node(from), End::Node(to), Some(epoch), Packet::Raft(messages));
+            self.arrive(at, Endpoint::Node(from), Endpoint::Node(to), Some(epoch), Packet::Raft(messages));
         }
     }
 
     /// Redelivers an old message, regardless of the state of its original connection.
     pub fn send_old(&mut self, from: usize, to: usize, message: Message) {
         let at = self.now + 1;
-        self.arrive(at, End::Node(from), End::Node(to), None, Packet::Raft(vec![message]));
+        self.arrive(at, Endpoint::Node(from), Endpoint::Node(to), None, Packet::Raft(vec![message]));
     }
 
     /// Sends gossip or a hello, which may be lost.
-    pub fn send_news(&mut self, from: usize, to: usize, packet: Packet) {
+    pub fn send_lossy(&mut self, from: usize, to: usize, packet: Packet) {
         let at = self.travel((from, to), true);
         let link = self.net.link(from, to);
         let (cut, epoch, loss) = (link.cut, link.epoch, link.loss_pm);
         if cut.is_none() && self.rng.net.gen_range(0..1_000) >= loss {
-            self.arrive(at, End::Node(from), End::Node(to), Some(epoch), packet);
+            self.arrive(at, Endpoint::Node(from), Endpoint::Node(to), Some(epoch), packet);
         }
     }
 
@@ -403,15 +407,16 @@ impl Core {
         self.send_on_connection((from, to), (to, from), Packet::Forwarded { id, result });
     }
 
-    fn send_on_connection(&mut self, way: (usize, usize), connection: (usize, usize), packet: Packet) {
-        let mut at = self.travel(way, true);
-        let (cut, loss) = (self.net.link(way.0, way.1).cut, self.net.link(way.0, way.1).loss_pm);
+    fn send_on_connection(&mut self, direction: (usize, usize), connection: (usize, usize), packet: Packet) {
+        let mut at = self.travel(direction, true);
+        let (cut, loss) =
+            (self.net.link(direction.0, direction.1).cut, self.net.link(direction.0, direction.1).loss_pm);
         if self.rng.net.gen_range(0..1_000) < loss {
             at += self.rng.net.gen_range(RETRANSMIT_US.0..=RETRANSMIT_US.1);
         }
         let epoch = self.net.link(connection.0, connection.1).epoch;
         if cut.is_none() {
-            self.arrive(at, End::Node(way.0), End::Node(way.1), Some(epoch), packet);
+            self.arrive(at, Endpoint::Node(direction.0), Endpoint::Node(direction.1), Some(epoch), packet);
         }
     }
 
@@ -419,7 +424,7 @@ impl Core {
     pub fn unreachable(&mut self, from: usize, to: usize, after_us: u64) {
         let Some(boot) = self.boots[from] else { return };
         let at = self.now + self.rng.net.gen_range(1..=after_us.max(1));
-        self.queue.push(at, To::Node { node: from, boot }, What::Unreachable(to));
+        self.queue.push(at, Recipient::Node { node: from, boot }, SimEvent::Unreachable(to));
     }
 
     /// Sends a client's attempt to a node.
@@ -428,16 +433,22 @@ impl Core {
         let at = self.now + self.rng.net.gen_range(DELAY_US.0..=DELAY_US.1);
         let link = *self.net.client(client, node);
         if !link.cut {
-            self.arrive(at, End::Client(client), End::Node(node), Some(link.epoch), packet);
+            self.arrive(at, Endpoint::Client(client), Endpoint::Node(node), Some(link.epoch), packet);
         }
     }
 
     /// Sends a one-way message from a client to a node.
-    pub fn send_word(&mut self, client: usize, node: usize, word: port::Word) {
+    pub fn send_notice(&mut self, client: usize, node: usize, notice: port::Notice) {
         let at = self.now + self.rng.net.gen_range(DELAY_US.0..=DELAY_US.1);
         let link = *self.net.client(client, node);
         if !link.cut {
-            self.arrive(at, End::Client(client), End::Node(node), Some(link.epoch), Packet::Word(word));
+            self.arrive(
+                at,
+                Endpoint::Client(client),
+                Endpoint::Node(node),
+                Some(link.epoch),
+                Packet::Notice(notice),
+            );
         }
     }
 
@@ -456,8 +467,8 @@ impl Core {
         let at = self.now + self.rng.net.gen_range(DELAY_US.0..=DELAY_US.1);
         let link = *self.net.client(client, node);
         if !link.cut {
-            let packet = Packet::Answer(Box::new(event));
-            self.arrive(at, End::Node(node), End::Client(client), Some(link.epoch), packet);
+            let packet = Packet::Response(Box::new(event));
+            self.arrive(at, Endpoint::Node(node), Endpoint::Client(client), Some(link.epoch), packet);
         }
     }
 
@@ -466,13 +477,13 @@ impl Core {
         self.net.open.remove(&(client, attempt));
         let at = self.now + self.rng.net.gen_range(1..=after_us.max(1));
         let event = Box::new(port::Event::Broken { attempt, sent });
-        self.queue.push(at, To::World, What::Client { client, event });
+        self.queue.push(at, Recipient::World, SimEvent::Client { client, event });
     }
 
     /// Returns true if an arriving packet is delivered: its link is not cut and its connection was not reset.
     pub fn gets_through(&mut self, arrival: &Arrival) -> bool {
         match (arrival.from, arrival.to) {
-            (End::Node(from), End::Node(to)) => {
+            (Endpoint::Node(from), Endpoint::Node(to)) => {
                 if self.net.link(from, to).cut.is_some() {
                     return false;
                 }
@@ -482,11 +493,12 @@ impl Core {
                 };
                 arrival.epoch.is_none_or(|e| e == epoch)
             }
-            (End::Client(client), End::Node(node)) | (End::Node(node), End::Client(client)) => {
+            (Endpoint::Client(client), Endpoint::Node(node))
+            | (Endpoint::Node(node), Endpoint::Client(client)) => {
                 let link = self.net.client(client, node);
                 !link.cut && arrival.epoch == Some(link.epoch)
             }
-            (End::Client(_), End::Client(_)) => false,
+            (Endpoint::Client(_), Endpoint::Client(_)) => false,
         }
     }
 }

@@ -13,7 +13,7 @@ const SMALL_IN_FLIGHT: usize = 6;
 pub const TURN_MAX: usize = 8_192 + 512;
 
 #[derive(Debug, Clone)]
-pub struct Tune {
+pub struct Params {
     pub nodes: usize,
     pub clients: usize,
     pub shards: u16,
@@ -33,10 +33,10 @@ pub struct Tune {
     pub short_slices: bool,
     pub marker_every_ms: i64,
     /// If true, the run starts from empty disks, with no pins, founding or fixtures.
-    pub from_nothing: bool,
+    pub from_scratch: bool,
 }
 
-impl Tune {
+impl Params {
     pub fn draw(config: &Config) -> Self {
         let mut rng = stream(config.seed, 5);
         let nodes = match rng.gen_range(0..20) {
@@ -66,7 +66,7 @@ impl Tune {
         let shards = rng.gen_range(1..=3);
         let (late_loads, short_slices) = (rng.gen_bool(0.3), rng.gen_bool(0.3));
         let marker_every_ms = if rng.gen_bool(0.2) { 3_000 } else { 24 * 3_600_000 };
-        let from_nothing = rng.gen_bool(1.0 / 32.0);
+        let from_scratch = rng.gen_bool(1.0 / 32.0);
         Self {
             nodes: config.nodes.unwrap_or(nodes).max(1),
             clients: config.clients.unwrap_or(clients),
@@ -80,7 +80,7 @@ impl Tune {
             late_loads,
             short_slices,
             marker_every_ms,
-            from_nothing,
+            from_scratch,
         }
     }
 
@@ -99,7 +99,7 @@ impl Tune {
             late_loads: false,
             short_slices: false,
             marker_every_ms: 24 * 3_600_000,
-            from_nothing: true,
+            from_scratch: true,
         }
     }
 }

@@ -20,32 +20,32 @@ pub enum Action {
     /// Performs a linearizable read at a node: a ReadIndex request, then `query` on that node's own store.
     Read { attempt: AttemptId, node: NodeId, query: Box<dyn Query> },
     /// Sends a one-way message to a node, which may be lost like an attempt. If nothing is listening, the
-    /// client may get [`Event::Broken`] for the attempt [`SAID`].
-    Tell { node: NodeId, word: Word },
+    /// client may get [`Event::Broken`] for the attempt [`NOTICE_ATTEMPT`].
+    Notify { node: NodeId, notice: Notice },
     /// Advances all clocks, including the clients', by `ms` milliseconds.
-    Pass { ms: i64 },
+    AdvanceClocks { ms: i64 },
     /// Requests an [`Event::Awake`] at this virtual time.
     Wake { at_us: u64 },
 }
 
 /// The reserved attempt id that stands for one-way messages.
-pub const SAID: AttemptId = 0;
+pub const NOTICE_ATTEMPT: AttemptId = 0;
 
 /// A one-way message to a node from an attached program. It does not directly cause a commit.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Word {
+pub enum Notice {
     /// A workstation's heartbeat.
-    Here { workstation: String },
+    Heartbeat { workstation: String },
     /// A message on a connector's stream.
-    Stream { channel: &'static str, connector: &'static str, up: Up },
+    Stream { channel: &'static str, connector: &'static str, up: StreamMessage },
 }
 
 /// A message from a connector on its stream. The first message attaches the connector.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Up {
+pub enum StreamMessage {
     Heartbeat,
     /// Acknowledges receipt of these deliveries.
-    Acknowledgement(Vec<okno_runtime::channels::Delivered>),
+    Acknowledgement(Vec<okno_runtime::channels::DeliveryRef>),
     /// The connection ends. With `goodbye`, the connector will not return to finish the deliveries it holds.
     End {
         goodbye: bool,
@@ -82,9 +82,9 @@ pub enum Event {
     /// The run has started, or a requested wake-up time has come.
     Awake,
     /// The response to a command attempt. It may arrive long after the client gave up.
-    Answer { attempt: AttemptId, result: CallResult, leader_hint: Option<NodeId> },
+    Response { attempt: AttemptId, result: CallResult, leader_hint: Option<NodeId> },
     /// The response to a read attempt. A failed read has no effect.
-    Seen { attempt: AttemptId, result: Result<Observed, ReadFailed>, leader_hint: Option<NodeId> },
+    ReadResponse { attempt: AttemptId, result: Result<Observed, ReadFailed>, leader_hint: Option<NodeId> },
     /// The connection broke, the node died, or it closed the stream. If `sent` is true, the outcome is
     /// unknown. Otherwise nothing was listening and the attempt was never sent.
     Broken { attempt: AttemptId, sent: bool },

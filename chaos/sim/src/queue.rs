@@ -1,12 +1,12 @@
 //! The event queue. Events are ordered by virtual time, and simultaneous events by the order in which they
 //! were scheduled.
 
-use crate::{core::End, net::Arrival, office::Happening, port};
+use crate::{core::ExitKind, net::Arrival, office::OfficeEvent, port};
 use std::{cmp::Ordering, collections::BinaryHeap};
 
 /// A simulation event, addressed either to a node's process or to the world.
 #[derive(Debug)]
-pub enum What {
+pub enum SimEvent {
     // Events of a node. They are dropped when its process ends.
     Tick,
     Raft,
@@ -34,13 +34,13 @@ pub enum What {
         append: u64,
     },
     /// A snapshot of the database is taken.
-    Copy,
+    Snapshot,
     /// The inactivity timeout of this snapshot transfer expires.
-    CopyPatience(u64),
+    SnapshotTimeout(u64),
     /// The waiting period of a graceful shutdown ends.
     Halt,
     /// A fault ends the process.
-    Cut(End),
+    Cut(ExitKind),
     /// The connection to this node is known to be lost.
     Unreachable(usize),
     // Events of the world.
@@ -54,10 +54,10 @@ pub enum What {
     },
     /// A fault ends or continues with its next stage.
     Fault(usize),
-    Office(Box<Happening>),
+    Office(Box<OfficeEvent>),
 }
 
-impl What {
+impl SimEvent {
     /// Returns the number that represents this kind of event in the trace hash.
     pub const fn tag(&self) -> u64 {
         match self {
@@ -77,8 +77,8 @@ impl What {
             Self::Halt => 14,
             Self::Cut(_) => 20,
             Self::Unreachable(_) => 15,
-            Self::Copy => 21,
-            Self::CopyPatience(_) => 22,
+            Self::Snapshot => 21,
+            Self::SnapshotTimeout(_) => 22,
             Self::Arrive(_) => 16,
             Self::Client { .. } => 17,
             Self::Start { .. } => 18,
@@ -90,7 +90,7 @@ impl What {
 
 /// The recipient of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum To {
+pub enum Recipient {
     World,
     /// A node's process, identified by its boot number.
     Node {
@@ -105,8 +105,8 @@ pub struct Entry {
     pub seq: u64,
     /// The time for which the event was scheduled. It differs from `at` if the node was paused.
     pub due: u64,
-    pub to: To,
-    pub what: What,
+    pub to: Recipient,
+    pub event: SimEvent,
 }
 
 impl PartialEq for Entry {
@@ -134,9 +134,9 @@ pub struct Queue {
 }
 
 impl Queue {
-    pub fn push(&mut self, at: u64, to: To, what: What) {
+    pub fn push(&mut self, at: u64, to: Recipient, event: SimEvent) {
         self.seq += 1;
-        self.heap.push(Entry { at, seq: self.seq, due: at, to, what });
+        self.heap.push(Entry { at, seq: self.seq, due: at, to, event });
     }
 
     /// Postpones an event to `at`, behind the events already scheduled for that time.
@@ -197,10 +197,10 @@ mod tests {
     fn events_come_in_order_of_time_and_then_of_scheduling() {
         let mut queue = Queue::default();
         for (at, node) in [(5, 1), (3, 2), (5, 3), (3, 4)] {
-            queue.push(at, To::World, What::Start { node });
+            queue.push(at, Recipient::World, SimEvent::Start { node });
         }
         let mut order = Vec::new();
-        while let Some(Entry { at, what: What::Start { node }, .. }) = queue.pop() {
+        while let Some(Entry { at, event: SimEvent::Start { node }, .. }) = queue.pop() {
             order.push((at, node));
         }
         assert_eq!(order, [(3, 2), (3, 4), (5, 1), (5, 3)]);

@@ -3,14 +3,14 @@
 use crate::{
     clients::fixtures,
     config::{Config, Kind},
-    monitor::Figures,
+    monitor::Stats,
     office,
     services::Facts,
     world::World,
 };
 use okno_checks::{
     history::Outcome,
-    invariants::{Invariant, Verdict},
+    invariants::{CheckResult, Invariant},
 };
 use std::{
     any::Any,
@@ -21,7 +21,7 @@ use std::{
 };
 
 /// The factor by which a run may exceed its configured steps while waiting for an absent member.
-const LONGEST: u64 = 4;
+const STEPS_FACTOR_MAX: u64 = 4;
 
 /// Why a run failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -52,12 +52,12 @@ pub struct RunReport {
     /// The number of client operations by outcome.
     pub outcomes: BTreeMap<String, u64>,
     pub operations: u64,
-    pub figures: Figures,
+    pub stats: Stats,
     /// Event counts from the hall, channel and office checkers, in runs that have them.
     pub facts: Facts,
     /// The name, highest observed size and limit of each monitored resource.
     pub peaks: Vec<(&'static str, usize, usize)>,
-    pub verdicts: Vec<Verdict>,
+    pub results: Vec<CheckResult>,
     pub failure: Option<Failure>,
     /// The last lines of the readable trace, if it was enabled.
     pub trace: Vec<String>,
@@ -85,7 +85,7 @@ impl Run {
     /// Executes the run. A mutant is process-wide and must have been selected beforehand.
     pub fn execute(self) -> RunReport {
         let config = self.config;
-        let outcome = quietly(|| play(&config));
+        let outcome = catch_panics(|| simulate(&config));
         match outcome {
             Ok(report) => report,
             Err(panic) => RunReport {
@@ -96,10 +96,10 @@ impl Run {
                 injected: BTreeMap::new(),
                 outcomes: BTreeMap::new(),
                 operations: 0,
-                figures: Figures::default(),
+                stats: Stats::default(),
                 facts: Facts::default(),
                 peaks: Vec::new(),
-                verdicts: Vec::new(),
+                results: Vec::new(),
                 failure: Some(Failure { invariant: Some(Invariant::NeighboursUnharmed), detail: panic }),
                 trace: Vec::new(),
                 config,
@@ -108,14 +108,14 @@ impl Run {
     }
 }
 
-fn play(config: &Config) -> RunReport {
+fn simulate(config: &Config) -> RunReport {
     let mut world = World::new(config);
     // Keep going until an absent member has returned, because the rest of its fault needs active clients.
-    let longest = LONGEST * config.steps;
-    let steps = config.steps * if world.office.is_some() { office::LONGER } else { 1 };
+    let longest = STEPS_FACTOR_MAX * config.steps;
+    let steps = config.steps * if world.office.is_some() { office::STEPS_FACTOR } else { 1 };
     let goes_on = |world: &World| world.steps < steps || world.steps < longest && world.is_somebody_away();
     while goes_on(&world) && !world.w.watch.broken() {
-        world.cause_faults();
+        world.inject_due_faults();
         world.step();
     }
     if !world.w.watch.broken() {
@@ -149,18 +149,18 @@ fn report(config: &Config, mut world: World) -> RunReport {
         };
         *outcomes.entry(name.to_owned()).or_default() += 1;
     }
-    let mut verdicts = w.watch.verdicts();
-    for verdict in histories.iter().flat_map(crate::history_check::judge) {
-        match verdicts.iter_mut().find(|known| known.id == verdict.id) {
-            Some(known) if known.held => *known = verdict,
+    let mut results = w.watch.results();
+    for result in histories.iter().flat_map(crate::history_check::check_history) {
+        match results.iter_mut().find(|known| known.id == result.id) {
+            Some(known) if known.held => *known = result,
             Some(_) => {}
-            None => verdicts.push(verdict),
+            None => results.push(result),
         }
     }
-    let failure = verdicts
+    let failure = results
         .iter()
-        .find(|verdict| !verdict.held)
-        .map(|verdict| Failure { invariant: Some(verdict.id), detail: verdict.detail.clone() });
+        .find(|result| !result.held)
+        .map(|result| Failure { invariant: Some(result.id), detail: result.detail.clone() });
     RunReport {
         config: config.clone(),
         nodes,
@@ -170,10 +170,10 @@ fn report(config: &Config, mut world: World) -> RunReport {
         injected: std::mem::take(&mut w.injected),
         outcomes,
         operations: histories.iter().map(|history| history.operations.len() as u64).sum(),
-        figures: w.watch.figures,
+        stats: w.watch.stats,
         facts: w.watch.facts(),
         peaks: w.watch.peaks().collect(),
-        verdicts,
+        results,
         failure,
         trace: w.trace.lines(),
     }
@@ -184,9 +184,9 @@ thread_local! {
     static PLAYING: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Calls `play`, catching panics without printing them. Raft panics by design on a corrupt log, and any other
+/// Calls `simulate`, catching panics without printing them. Raft panics by design on a corrupt log, and any other
 /// panic becomes the run's failure.
-fn quietly<T>(play: impl FnOnce() -> T) -> Result<T, String> {
+fn catch_panics<T>(simulate: impl FnOnce() -> T) -> Result<T, String> {
     static HOOK: Once = Once::new();
     HOOK.call_once(|| {
         let usual = std::panic::take_hook();
@@ -204,7 +204,7 @@ fn quietly<T>(play: impl FnOnce() -> T) -> Result<T, String> {
         }));
     });
     PLAYING.with(|playing| *playing.borrow_mut() = Some(String::new()));
-    let outcome = catch_unwind(AssertUnwindSafe(play));
+    let outcome = catch_unwind(AssertUnwindSafe(simulate));
     let place = PLAYING.with(|playing| playing.borrow_mut().take()).unwrap_or_default();
     outcome.map_err(|panic| format!("{} at {place}", text(&*panic)))
 }

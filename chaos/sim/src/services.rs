@@ -2,8 +2,8 @@
 //! responses to callers and the final stores into the checkers' types. The only thing derived here is which
 //! call caused which commit.
 
-use crate::clients::{hall::StationSeen, places, translate};
-use convert::{asked, channel_move, hall_move, message, said, slot, ticket, token, window};
+use crate::clients::{hall::StationStatus, places, translate};
+use convert::{channel_move, hall_move, message, request_state, slot, ticket, to_verdict, token, window};
 use okno_checks::{
     breaches::{Breach, Breaches},
     exchange::{self, Cause, Digest, Exchange},
@@ -17,7 +17,7 @@ use okno_domain::{
     channel::{self, Channel, MessageState},
     entity::{EntityRef, Kind, Principal, Row},
     exchange::{BodyRef, sha256},
-    queue::{self, OutsideEvent, OutsideHappened, Queue},
+    queue::{self, ExternalEvent, ExternalEventKind, Queue},
     refusal::OUTSIDE_FOREIGN,
     registry::{AnyCommand, AnyReply},
     rows,
@@ -25,8 +25,8 @@ use okno_domain::{
 };
 use okno_runtime::{
     call::CallResult,
-    channels::Delivered,
-    codec::{self, CodecError, What},
+    channels::DeliveryRef,
+    codec::{self, CodecError, RecordKind},
     load::load_state,
     work::{entity_key, entity_ref},
 };
@@ -55,9 +55,9 @@ struct Request {
 /// Event counts from the hall, channel and office checkers.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Facts {
-    pub hall: hall::Facts,
-    pub exchange: exchange::Facts,
-    pub office: office::Facts,
+    pub hall: hall::Counts,
+    pub exchange: exchange::Counts,
+    pub office: office::Counts,
 }
 
 impl Facts {
@@ -73,7 +73,7 @@ impl Facts {
             ("to-head", hall.to_head),
             ("slots", hall.slots),
             ("outside-taken", hall.outside),
-            ("outside-told", hall.told_outside),
+            ("outside-told", hall.sent_outside),
             ("outside-foreign", hall.foreign),
             ("requests", exchange.asked),
             ("answers", exchange.answered),
@@ -92,9 +92,9 @@ impl Facts {
             ("impossible", exchange.impossible),
             ("letters", exchange.letters),
             ("offices", office.runs),
-            ("done-alone", office.alone),
+            ("done-alone", office.offline),
             ("done-on-both-sides", office.crossed),
-            ("receipts-alone", office.receipts_alone),
+            ("receipts-alone", office.receipts_offline),
             ("tasks", office.tasks),
             ("reunions", office.reunions),
             ("papers-admitted", office.admitted),
@@ -106,7 +106,7 @@ impl Facts {
 
 /// The checkers of a run's hall and channels.
 #[derive(Debug, Default)]
-pub struct Services {
+pub struct ServiceCheckers {
     hall: Option<(&'static str, Hall)>,
     exchange: Option<Exchange>,
     requests: BTreeMap<Uuid, Request>,
@@ -114,10 +114,10 @@ pub struct Services {
     done: BTreeMap<Uuid, u64>,
     /// The number of refused calls from principals that posed as an external queue system.
     foreign: u64,
-    breaches: Breaches,
+    violations: Breaches,
 }
 
-impl Services {
+impl ServiceCheckers {
     /// Creates the checkers, or returns `None` if the run has neither a hall nor channels.
     pub fn new(hall: Option<&'static str>, exchange: bool) -> Option<Self> {
         let rules = Rules {
@@ -141,61 +141,61 @@ impl Services {
 
     /// Sets the time of the following events.
     pub fn now(&mut self, now_us: u64) {
-        if let Some(judge) = &mut self.exchange {
-            judge.now(now_us);
+        if let Some(checker) = &mut self.exchange {
+            checker.now(now_us);
         }
     }
 
     /// Records that a node became leader in this term.
     pub fn leads(&mut self, term: u64) {
-        if let Some(judge) = &mut self.exchange {
-            judge.leads(term);
+        if let Some(checker) = &mut self.exchange {
+            checker.leads(term);
         }
     }
 
     /// Records that the leader's lease task received the acknowledgement of a delivery.
     pub fn acknowledged(&mut self, term: u64, id: &str, of: channel::Token) {
-        if let Some(judge) = &mut self.exchange {
-            judge.acknowledged(term, id, token(of));
+        if let Some(checker) = &mut self.exchange {
+            checker.acknowledged(term, id, token(of));
         }
     }
 
     /// Records that the leader's lease task received a report on a delivery.
     pub fn reported(&mut self, term: u64, id: &str, of: channel::Token) {
-        if let Some(judge) = &mut self.exchange {
-            judge.reported(term, id, token(of));
+        if let Some(checker) = &mut self.exchange {
+            checker.reported(term, id, token(of));
         }
     }
 
     /// Records that a node lost its connection to the holder of these deliveries.
-    pub fn given_back(&mut self, deliveries: &[Delivered], gone: bool) {
-        if let Some(judge) = &mut self.exchange {
-            deliveries.iter().for_each(|own| judge.given_back(&own.id, token(own.token), gone));
+    pub fn given_back(&mut self, deliveries: &[DeliveryRef], gone: bool) {
+        if let Some(checker) = &mut self.exchange {
+            deliveries.iter().for_each(|own| checker.given_back(&own.id, token(own.token), gone));
         }
     }
 
     /// Records that the leader's lease task declared the leases of these deliveries expired.
     pub fn lapses(&mut self, term: u64, lapsed: &[channel::Lapsed]) {
         let why = |why| match why {
-            channel::Lapse::Unheard => exchange::Why::Unheard,
-            channel::Lapse::Overdue => exchange::Why::Overdue,
-            channel::Lapse::Gone => exchange::Why::Gone,
+            channel::Lapse::Unheard => exchange::LapseReason::Unheard,
+            channel::Lapse::Overdue => exchange::LapseReason::Overdue,
+            channel::Lapse::Gone => exchange::LapseReason::Gone,
         };
-        if let Some(judge) = &mut self.exchange {
-            lapsed.iter().for_each(|own| judge.lapses(term, &own.id, token(own.token), why(own.why)));
+        if let Some(checker) = &mut self.exchange {
+            lapsed.iter().for_each(|own| checker.lapses(term, &own.id, token(own.token), why(own.why)));
         }
     }
 
     /// Records a call when it is first sent.
-    pub fn asked(&mut self, id: Uuid, principal: &Principal, target: &EntityRef, command: &AnyCommand) {
+    pub fn record_call(&mut self, id: Uuid, principal: &Principal, target: &EntityRef, command: &AnyCommand) {
         let request =
             || Request { principal: principal.clone(), target: target.clone(), command: command.clone() };
         self.requests.entry(id).or_insert_with(request);
     }
 
     /// Returns the violations found since the last call.
-    pub fn take_breaches(&mut self) -> Vec<Breach> {
-        let mut all = self.breaches.take();
+    pub fn take_violations(&mut self) -> Vec<Breach> {
+        let mut all = self.violations.take();
         all.extend(self.hall.iter_mut().flat_map(|(_, hall)| hall.take_breaches()));
         all.extend(self.exchange.iter_mut().flat_map(Exchange::take_breaches));
         all
@@ -205,9 +205,9 @@ impl Services {
     pub fn facts(&self) -> Facts {
         let hall = self.hall.as_ref().map(|(_, hall)| hall.facts()).unwrap_or_default();
         Facts {
-            hall: hall::Facts { foreign: self.foreign, ..hall },
+            hall: hall::Counts { foreign: self.foreign, ..hall },
             exchange: self.exchange.as_ref().map(Exchange::facts).unwrap_or_default(),
-            office: office::Facts::default(),
+            office: office::Counts::default(),
         }
     }
 
@@ -220,17 +220,17 @@ impl Services {
             && let Some(before) = self.done.insert(id, index)
         {
             let text = format!("request {id} moved {this} at {before} and at {index}");
-            self.breaches.add(Invariant::OnceARequest, text);
+            self.violations.add(Invariant::OnceARequest, text);
         }
-        let judged = match this.kind {
+        let checked = match this.kind {
             Kind::Queue => self.queue(&this, commit, known.as_ref(), time_ms),
             Kind::Channel => self.channel(&this, commit, known.as_ref()),
             Kind::Case => self.case(&this, commit),
             _ => Ok(()),
         };
-        if let Err(error) = judged {
+        if let Err(error) = checked {
             let text = format!("entry {index} of {this} cannot be read: {error}");
-            self.breaches.add(Invariant::SameState, text);
+            self.violations.add(Invariant::SameState, text);
         }
     }
 
@@ -241,11 +241,11 @@ impl Services {
         request: Option<&Request>,
         time_ms: i64,
     ) -> Result<(), CodecError> {
-        let telling = request.and_then(telling);
-        let Some((_, judge)) = self.hall.as_mut().filter(|(office, _)| *office == this.id) else {
+        let telling = request.and_then(outside_report);
+        let Some((_, checker)) = self.hall.as_mut().filter(|(office, _)| *office == this.id) else {
             if let Some(telling) = telling {
                 let text = format!("{this}, which names no outside system, took {telling:?}");
-                self.breaches.add(Invariant::Refused, text);
+                self.violations.add(Invariant::Refused, text);
             }
             return Ok(());
         };
@@ -255,28 +255,28 @@ impl Services {
             }
             Some(AnyCommand::Queue(queue::Command::Outside(event))) => {
                 let named = ticket.outside.as_ref();
-                matches!(event.happened, OutsideHappened::Called { .. })
+                matches!(event.happened, ExternalEventKind::Called { .. })
                     && named.is_some_and(|own| (&own.system, &own.number) == (&event.system, &event.ticket))
             }
             _ => false,
         };
         let mut taken = Vec::new();
         for event in events::<queue::Event>(Kind::Queue, commit)? {
-            if let Some(told) = told_outside(&this.id, &event, commit.time_ms) {
-                judge.tells_outside(told);
+            if let Some(reported) = export_event(&this.id, &event, commit.time_ms) {
+                checker.record_outbound(reported);
             }
             let what = match event {
-                queue::Event::Moved(moved) => hall::Happened::Moved {
+                queue::Event::Moved(moved) => hall::QueueFact::Moved {
                     by_number: by_number(&moved.ticket),
                     ticket: ticket(&moved.ticket),
                     what: hall_move(moved.what),
                 },
                 queue::Event::Swept { tickets } => {
-                    hall::Happened::Swept(tickets.iter().map(translate::ticket_name).collect())
+                    hall::QueueFact::Swept(tickets.iter().map(translate::ticket_name).collect())
                 }
-                queue::Event::WindowChanged(desk) => hall::Happened::Window(window(&desk)),
-                queue::Event::BookingChanged(booking) => hall::Happened::Slot(slot(&booking)),
-                queue::Event::Cleared { parts } => hall::Happened::SlotsForgotten(
+                queue::Event::WindowChanged(desk) => hall::QueueFact::Window(window(&desk)),
+                queue::Event::BookingChanged(booking) => hall::QueueFact::Slot(slot(&booking)),
+                queue::Event::Cleared { parts } => hall::QueueFact::SlotsForgotten(
                     parts
                         .iter()
                         .filter_map(|part| part.strip_prefix("booking:"))
@@ -293,9 +293,9 @@ impl Services {
                 }
                 _ => continue,
             };
-            judge.happened(time_ms, what);
+            checker.happened(time_ms, what);
         }
-        judge.told_by_outside(telling.as_ref(), &taken);
+        checker.check_inbound(telling.as_ref(), &taken);
         Ok(())
     }
 
@@ -305,33 +305,33 @@ impl Services {
         commit: &Commit,
         request: Option<&Request>,
     ) -> Result<(), CodecError> {
-        let Some(judge) = &mut self.exchange else { return Ok(()) };
+        let Some(checker) = &mut self.exchange else { return Ok(()) };
         let code = || this.id.clone();
         let mut all = Vec::new();
         for event in events::<channel::Event>(Kind::Channel, commit)? {
             all.push(match event {
-                channel::Event::Moved { message: own, why } => exchange::Happened::Moved {
+                channel::Event::Moved { message: own, why } => exchange::ChannelFact::Moved {
                     channel: code(),
                     message: message(&own),
                     what: channel_move(why),
                 },
                 channel::Event::Redriven { message: own, .. } => {
-                    exchange::Happened::Redriven { channel: code(), message: message(&own) }
+                    exchange::ChannelFact::Redriven { channel: code(), message: message(&own) }
                 }
-                channel::Event::Ended(ended) => exchange::Happened::Ended {
+                channel::Event::Ended(ended) => exchange::ChannelFact::Ended {
                     channel: code(),
                     id: ended.id,
                     outcome: ended.outcome.name().to_owned(),
                     body: ended.body.map(|body| body.sha256),
                 },
-                channel::Event::LetterMoved { letter } => exchange::Happened::Letter {
+                channel::Event::LetterMoved { letter } => exchange::ChannelFact::Letter {
                     channel: code(),
                     number: letter.number,
                     outside_id: letter.outside_id.clone(),
                     body: letter.body.sha256,
                 },
                 channel::Event::LettersForgotten { numbers, .. } => {
-                    exchange::Happened::LettersForgotten { channel: code(), numbers }
+                    exchange::ChannelFact::LettersForgotten { channel: code(), numbers }
                 }
                 channel::Event::Configured { .. }
                 | channel::Event::BodiesForgotten { .. }
@@ -342,24 +342,24 @@ impl Services {
             });
         }
         let cause = request.map_or(Cause::Other, |request| cause(request, commit.term));
-        judge.committed(commit.time_ms, &cause, all);
+        checker.committed(commit.time_ms, &cause, all);
         Ok(())
     }
 
     fn case(&mut self, this: &EntityRef, commit: &Commit) -> Result<(), CodecError> {
-        let Some(judge) = &mut self.exchange else { return Ok(()) };
+        let Some(checker) = &mut self.exchange else { return Ok(()) };
         let mut all = Vec::new();
         for event in events::<case::Event>(Kind::Case, commit)? {
             match event {
                 case::Event::Asked(dealt) | case::Event::Exchanged(dealt) => {
-                    all.extend(dealt.exchanges.iter().map(|own| exchange::Happened::Request {
+                    all.extend(dealt.exchanges.iter().map(|own| exchange::ChannelFact::Request {
                         id: own.id.clone(),
-                        state: asked(&own.state),
+                        state: request_state(&own.state),
                         answer: own.answer.as_ref().map(|body| body.sha256),
                         others: own.others.iter().map(|body| body.sha256).collect(),
                     }));
                 }
-                case::Event::LetterTaken(letter) => all.push(exchange::Happened::CaseLetter {
+                case::Event::LetterTaken(letter) => all.push(exchange::ChannelFact::CaseLetter {
                     case: this.id.clone(),
                     channel: letter.channel.clone(),
                     number: letter.letter.number,
@@ -368,23 +368,23 @@ impl Services {
                 _ => {}
             }
         }
-        judge.committed(commit.time_ms, &Cause::Other, all);
+        checker.committed(commit.time_ms, &Cause::Other, all);
         Ok(())
     }
 
     /// Checks the response to a call, which may arrive long after the caller gave up.
-    pub fn answered(&mut self, id: Uuid, result: &CallResult) {
+    pub fn record_response(&mut self, id: Uuid, result: &CallResult) {
         let Some(request @ Request { command, target, .. }) = self.requests.get(&id) else { return };
-        if let Some(telling) = telling(request) {
+        if let Some(telling) = outside_report(request) {
             let named = self.hall.as_mut().filter(|(office, _)| *office == target.id);
             match (named, result) {
-                (Some((_, judge)), CallResult::Done { reply: AnyReply::Queue(reply), .. }) => {
+                (Some((_, checker)), CallResult::Done { reply: AnyReply::Queue(reply), .. }) => {
                     let ticket = reply.ticket().map(|told| translate::ticket_name(&told.ticket));
-                    judge.answered_outside(&telling, ticket.as_ref());
+                    checker.answered_outside(&telling, ticket.as_ref());
                 }
                 (None, CallResult::Done { .. }) => {
                     let text = format!("{target} names no outside system and answered {telling:?}");
-                    self.breaches.add(Invariant::Refused, text);
+                    self.violations.add(Invariant::Refused, text);
                 }
                 (_, CallResult::Refused(refusal)) if refusal.reason == OUTSIDE_FOREIGN.code => {
                     self.foreign += 1;
@@ -395,13 +395,13 @@ impl Services {
         match (result, command) {
             (CallResult::Done { reply: AnyReply::Queue(reply), .. }, _) => {
                 let own = self.hall.as_mut().filter(|(office, _)| *office == target.id);
-                if let (Some((_, judge)), Some(told)) = (own, reply.ticket()) {
-                    judge.told(&translate::ticket_name(&told.ticket), told.revision);
+                if let (Some((_, checker)), Some(told)) = (own, reply.ticket()) {
+                    checker.reported(&translate::ticket_name(&told.ticket), told.revision);
                 }
             }
             (CallResult::Done { reply: AnyReply::Channel(reply), .. }, AnyCommand::Channel(command)) => {
-                if let Some(judge) = &mut self.exchange {
-                    told(judge, &target.id, command, reply);
+                if let Some(checker) = &mut self.exchange {
+                    reported(checker, &target.id, command, reply);
                 }
             }
             // If a call carries a single verdict, the call's refusal is the result of that verdict.
@@ -409,8 +409,8 @@ impl Services {
                 CallResult::Refused(refusal),
                 AnyCommand::Channel(channel::Command::Exchange { verdicts, .. }),
             ) => {
-                if let (Some(judge), [verdict]) = (&mut self.exchange, verdicts.as_slice()) {
-                    judge.told(&said(verdict), &refusal.reason);
+                if let (Some(checker), [verdict]) = (&mut self.exchange, verdicts.as_slice()) {
+                    checker.check_response(&to_verdict(verdict), &refusal.reason);
                 }
             }
             _ => {}
@@ -419,38 +419,41 @@ impl Services {
 
     /// Checks a node's store after the cluster has settled. `cases` lists the cases that may have been
     /// opened.
-    pub fn held<'a>(
+    pub fn check_store<'a>(
         &mut self,
         node: u64,
         view: &StateView,
         time_ms: i64,
         cases: impl Iterator<Item = &'a str>,
     ) -> Result<(), StorageError> {
-        if let Some((office, judge)) = &mut self.hall {
+        if let Some((office, checker)) = &mut self.hall {
             let queue = load_state::<Queue>(view, &places::queue(office))?;
-            judge.held(
-                &queue.map_or_else(hall::Held::default, |queue| held_queue(node, &queue.state)),
+            checker.held(
+                &queue.map_or_else(hall::FinalQueue::default, |queue| stored_queue(node, &queue.state)),
                 time_ms,
             );
-            judge.exported(node, &exported(view, office)?);
+            checker.exported(node, &exported(view, office)?);
         }
-        if let Some(judge) = &mut self.exchange {
-            judge.held(&held_channels(node, view, cases)?);
+        if let Some(checker) = &mut self.exchange {
+            checker.held(&stored_channels(node, view, cases)?);
         }
         Ok(())
     }
 
     /// Returns true if no window's grace period is still running.
     pub fn graces_over(&self) -> bool {
-        self.hall.as_ref().is_none_or(|(_, judge)| judge.graces_over())
+        self.hall.as_ref().is_none_or(|(_, checker)| checker.graces_over())
     }
 
     /// Returns the workstations whose windows do not yet reflect whether they are connected.
-    pub fn unheard_of<'a>(&self, stations: impl Iterator<Item = StationSeen> + 'a) -> Vec<StationSeen> {
-        let Some((_, judge)) = &self.hall else { return Vec::new() };
-        let known = |station: &StationSeen| {
-            let window = judge.window_now(station.window);
-            match station.lives {
+    pub fn stale_stations<'a>(
+        &self,
+        stations: impl Iterator<Item = StationStatus> + 'a,
+    ) -> Vec<StationStatus> {
+        let Some((_, checker)) = &self.hall else { return Vec::new() };
+        let known = |station: &StationStatus| {
+            let window = checker.window_now(station.window);
+            match station.alive {
                 true => window.is_some_and(|window| window.leased && window.unattended.is_none()),
                 false => window.is_none_or(|window| !window.leased),
             }
@@ -461,14 +464,15 @@ impl Services {
 
 /// Returns true if the channels have no work left: no outbound message, no inbound message being routed, and
 /// no unanswered request.
-pub fn channels_rest<'a>(
+pub fn channels_settled<'a>(
     view: &StateView,
     cases: impl Iterator<Item = &'a str>,
 ) -> Result<bool, StorageError> {
     for code in places::CHANNELS {
         let Some(read) = load_state::<Channel>(view, &places::channel(code))? else { continue };
-        let routing = |letter: &channel::Inbox| matches!(letter.state, channel::LetterState::Routing { .. });
-        let letters = !read.state.letters().any(routing);
+        let routing =
+            |letter: &channel::InboundRecord| matches!(letter.state, channel::InboundState::Routing { .. });
+        let letters = !read.state.inbound().any(routing);
         if read.state.messages().next().is_some() || !letters {
             return Ok(false);
         }
@@ -484,24 +488,24 @@ pub fn channels_rest<'a>(
 }
 
 fn events<E: DeserializeOwned>(kind: Kind, commit: &Commit) -> Result<Vec<E>, CodecError> {
-    commit.events.iter().map(|record| codec::decode(What::Event(kind), record)).collect()
+    commit.events.iter().map(|record| codec::decode(RecordKind::Event(kind), record)).collect()
 }
 
-fn told(judge: &mut Exchange, code: &str, command: &channel::Command, reply: &channel::Reply) {
+fn reported(checker: &mut Exchange, code: &str, command: &channel::Command, reply: &channel::Reply) {
     match (command, reply) {
         (channel::Command::Exchange { verdicts, .. }, channel::Reply::Exchanged(exchanged)) => {
             for (verdict, settled) in verdicts.iter().zip(&exchanged.results) {
-                judge.told(&said(verdict), &settled.reason);
+                checker.check_response(&to_verdict(verdict), &settled.reason);
             }
             for message in &exchanged.handed {
                 if let MessageState::Out { token: own, .. } = message.state {
-                    judge.told_handed(&message.id, token(own));
+                    checker.check_dispatch(&message.id, token(own));
                 }
             }
         }
         (channel::Command::Receive { .. }, channel::Reply::Received { results }) => {
             for received in results.iter().filter(|received| received.reason.is_empty()) {
-                judge.told_letter(code, &received.outside_id, received.number, received.duplicate);
+                checker.check_inbound(code, &received.outside_id, received.number, received.duplicate);
             }
         }
         _ => {}
@@ -509,9 +513,9 @@ fn told(judge: &mut Exchange, code: &str, command: &channel::Command, reply: &ch
 }
 
 /// Returns the external queue system's event that this call reports, if any.
-fn telling(request: &Request) -> Option<outside::Telling> {
+fn outside_report(request: &Request) -> Option<outside::InboundEvent> {
     let AnyCommand::Queue(queue::Command::Outside(event)) = &request.command else { return None };
-    Some(outside::Telling {
+    Some(outside::InboundEvent {
         by: request.principal.id.clone(),
         event: (event.system.clone(), event.id.clone()),
         ticket: event.ticket.clone(),
@@ -519,28 +523,31 @@ fn telling(request: &Request) -> Option<outside::Telling> {
 }
 
 /// Converts a queue event to the form in which an external queue system receives it.
-fn told_outside(office: &str, event: &queue::Event, at_ms: i64) -> Option<outside::Told> {
-    use hall::Stand;
+fn export_event(office: &str, event: &queue::Event, at_ms: i64) -> Option<outside::OutboundEvent> {
+    use hall::TicketStatus;
     let queue::Event::Moved(moved) = event else { return None };
-    let told = OutsideEvent::of(office, event, at_ms)?;
-    let stand = match told.happened {
-        OutsideHappened::Called { window } | OutsideHappened::CalledAgain { window } => Stand::Called(window),
-        OutsideHappened::Begun { window } => Stand::InService(window),
-        OutsideHappened::PutOff { minutes, .. } => {
-            Stand::PutOff { until_ms: told.at_ms + i64::from(minutes) * MINUTE_MS }
+    let reported = ExternalEvent::of(office, event, at_ms)?;
+    let stand = match reported.happened {
+        ExternalEventKind::Called { window } | ExternalEventKind::CalledAgain { window } => {
+            TicketStatus::Called(window)
         }
-        OutsideHappened::Registered { .. }
-        | OutsideHappened::CameBack
-        | OutsideHappened::Redirected { .. }
-        | OutsideHappened::Returned { .. } => Stand::Waiting,
-        OutsideHappened::Finished { .. } | OutsideHappened::DidNotCome { .. } | OutsideHappened::Left => {
-            Stand::Ended
+        ExternalEventKind::Begun { window } => TicketStatus::InService(window),
+        ExternalEventKind::PutOff { minutes, .. } => {
+            TicketStatus::PutOff { until_ms: reported.at_ms + i64::from(minutes) * MINUTE_MS }
         }
+        ExternalEventKind::Registered { .. }
+        | ExternalEventKind::CameBack
+        | ExternalEventKind::Redirected { .. }
+        | ExternalEventKind::Returned { .. } => TicketStatus::Waiting,
+        ExternalEventKind::Finished { .. }
+        | ExternalEventKind::DidNotCome { .. }
+        | ExternalEventKind::Left => TicketStatus::Ended,
     };
     // The day is taken from the id, because the receiver has nothing else to take it from.
-    let day = told.id.split(':').nth(1).and_then(|day| day.parse().ok()).unwrap_or(moved.ticket.ticket.day);
-    let ticket = TicketName { day: translate::day(day), number: told.ticket };
-    Some(outside::Told { id: told.id, ticket, stand })
+    let day =
+        reported.id.split(':').nth(1).and_then(|day| day.parse().ok()).unwrap_or(moved.ticket.ticket.day);
+    let ticket = TicketName { day: translate::day(day), number: reported.ticket };
+    Some(outside::OutboundEvent { id: reported.id, ticket, stand })
 }
 
 /// Returns the ids of all events of an office's queue that a node's journal exports to an external system.
@@ -552,10 +559,12 @@ fn exported(view: &StateView, office: &str) -> Result<Vec<String>, StorageError>
         for row in &page {
             after = row.index;
             // An undecodable event leaves a gap, which the checker detects.
-            let events =
-                row.events.iter().filter_map(|record| codec::decode(What::Event(Kind::Queue), record).ok());
+            let events = row
+                .events
+                .iter()
+                .filter_map(|record| codec::decode(RecordKind::Event(Kind::Queue), record).ok());
             let time_ms = row.time_ms;
-            ids.extend(events.filter_map(|event| Some(told_outside(office, &event, time_ms)?.id)));
+            ids.extend(events.filter_map(|event| Some(export_event(office, &event, time_ms)?.id)));
         }
         if page.len() < HISTORY_PAGE {
             return Ok(ids);
@@ -568,7 +577,7 @@ fn cause(request: &Request, term: u64) -> Cause {
     match &request.command {
         AnyCommand::Channel(channel::Command::Exchange { verdicts, .. }) => Cause::Exchange {
             connector: request.principal.id.clone(),
-            verdicts: verdicts.iter().map(said).collect(),
+            verdicts: verdicts.iter().map(to_verdict).collect(),
         },
         AnyCommand::Channel(channel::Command::Lapse { lapsed, .. }) => Cause::Lapse {
             term,
@@ -581,10 +590,10 @@ fn cause(request: &Request, term: u64) -> Cause {
     }
 }
 
-fn held_queue(node: u64, queue: &Queue) -> hall::Held {
+fn stored_queue(node: u64, queue: &Queue) -> hall::FinalQueue {
     let order: Vec<TicketName> =
         queue.in_order().into_iter().map(|own| translate::ticket_name(&own.ticket)).collect();
-    hall::Held {
+    hall::FinalQueue {
         node,
         tickets: queue.all_tickets().map(ticket).collect(),
         order,
@@ -593,23 +602,23 @@ fn held_queue(node: u64, queue: &Queue) -> hall::Held {
     }
 }
 
-fn held_channels<'a>(
+fn stored_channels<'a>(
     node: u64,
     view: &StateView,
     cases: impl Iterator<Item = &'a str>,
-) -> Result<exchange::Held, StorageError> {
-    let mut held = exchange::Held { node, ..exchange::Held::default() };
+) -> Result<exchange::FinalChannels, StorageError> {
+    let mut check_store = exchange::FinalChannels { node, ..exchange::FinalChannels::default() };
     let mut body = |what: String, body: &BodyRef| -> Result<(), StorageError> {
-        held.bodies.push((what, body.sha256, read_back(view, body)?));
+        check_store.bodies.push((what, body.sha256, read_back(view, body)?));
         Ok(())
     };
     for code in places::CHANNELS {
         let Some(read) = load_state::<Channel>(view, &places::channel(code))? else { continue };
-        held.messages.extend(read.state.messages().map(|own| (code.to_owned(), message(own))));
+        check_store.messages.extend(read.state.messages().map(|own| (code.to_owned(), message(own))));
         // An inbound message that a case has accepted is checked with the case, which retains the body or
         // deletes it after a year.
-        for letter in read.state.letters() {
-            if !matches!(letter.state, channel::LetterState::Taken { .. }) {
+        for letter in read.state.inbound() {
+            if !matches!(letter.state, channel::InboundState::Taken { .. }) {
                 body(format!("letter {} of {code}", letter.number), &letter.body)?;
             }
         }
@@ -618,7 +627,7 @@ fn held_channels<'a>(
         let this = EntityRef { kind: Kind::Case, id: id.to_owned() };
         let Some(case) = load_state::<Case>(view, &this)? else { continue };
         for own in case.state.exchanges() {
-            held.requests.push((own.id.clone(), asked(&own.state)));
+            check_store.requests.push((own.id.clone(), request_state(&own.state)));
             if !own.forgotten {
                 body(format!("request {}", own.id), &own.body)?;
                 if let Some(answer) = &own.answer {
@@ -629,11 +638,11 @@ fn held_channels<'a>(
                 }
             }
         }
-        for letter in case.state.letters().filter(|letter| !letter.forgotten) {
+        for letter in case.state.inbound_messages().filter(|letter| !letter.forgotten) {
             body(format!("letter {} of case {id}", letter.number), &letter.letter.body)?;
         }
     }
-    Ok(held)
+    Ok(check_store)
 }
 
 /// The digest of the body stored under a reference.
@@ -642,5 +651,5 @@ fn read_back(view: &StateView, body: &BodyRef) -> Result<Option<Digest>, Storage
     let Row { table, key } = rows::body(body.number);
     let record: Option<Record> = view.row(table.number(), &key, &holder)?.flatten();
     // A record that does not match its own hash counts as missing.
-    Ok(record.and_then(|record| codec::kept(&record).ok()).map(|bytes| sha256(&bytes)))
+    Ok(record.and_then(|record| codec::decode_payload(&record).ok()).map(|bytes| sha256(&bytes)))
 }

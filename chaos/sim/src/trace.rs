@@ -30,19 +30,19 @@ impl Trace {
     }
 
     #[inline]
-    pub fn on(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         self.lines.is_some()
     }
 
-    /// Appends a line if the readable trace is enabled. Guard expensive formatting with [`Trace::on`].
-    pub fn say(&mut self, now_us: u64, what: fmt::Arguments<'_>) {
+    /// Appends a line if the readable trace is enabled. Guard expensive formatting with [`Trace::is_enabled`].
+    pub fn log(&mut self, now_us: u64, message: fmt::Arguments<'_>) {
         let Some(lines) = &mut self.lines else { return };
         if lines.len() >= LINES_MAX {
             lines.drain(..LINES_MAX / 4);
         }
         let mut line = String::with_capacity(80);
         // Writing to a string does not fail.
-        let _ = write!(line, "{:>9}.{:03} {what}", now_us / 1_000, now_us % 1_000);
+        let _ = write!(line, "{:>9}.{:03} {message}", now_us / 1_000, now_us % 1_000);
         lines.push(line);
     }
 

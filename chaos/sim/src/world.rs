@@ -1,21 +1,21 @@
 //! The simulated world of one run: hosts, clients, network and faults, driven by a single event queue.
 
 use crate::{
-    clients::{Population, crowd::Crowd, fixtures, workload::Workload},
+    clients::{Population, crowd::AllClients, fixtures, workload::Workload},
     clock::{Clock, START_MS},
     config::{Config, Kind},
-    core::{Core, End, Exit},
+    core::{Core, Exit, ExitKind},
     faults::Faults,
     files::Files,
     image,
-    members::{SPARES, Tending},
-    net::{Arrival, End as At, Packet},
-    node::{Live, Machine, StartError},
-    office::{self, Offices},
-    params::Tune,
-    port::{Action, AttemptId, Clients, CommandRequest, Event, SAID},
-    queue::{Entry, To, What},
-    services::Services,
+    members::{MemberChanges, SPARES},
+    net::{Arrival, Endpoint as At, Packet},
+    node::{Machine, Process, StartError},
+    office::{self, OfficeSim},
+    params::Params,
+    port::{Action, AttemptId, Clients, CommandRequest, Event, NOTICE_ATTEMPT},
+    queue::{Entry, Recipient, SimEvent},
+    services::ServiceCheckers,
 };
 use okno_checks::invariants::Invariant;
 use okno_cluster::status::REASON_REMOVED;
@@ -29,7 +29,7 @@ const _: () = assert!(START_MS == fixtures::START_MS, "nodes and clients agree o
 /// The range of delays before an exited process is restarted, in microseconds.
 const RESTART_US: (u64, u64) = (50_000, 1_500_000);
 /// The maximum number of packets buffered for paused processes. Further packets are lost.
-const PILE_MAX: usize = 4_096;
+const BUFFERED_MAX: usize = 4_096;
 /// The number of exits after which a damaged node is taken out of service.
 const DAMAGED_STARTS_MAX: u32 = 4;
 /// A duration longer than any run. See [`World::note_clocks`].
@@ -39,12 +39,12 @@ const SAMPLE_EVERY: u64 = 64;
 
 pub struct World {
     pub w: Core,
-    pub machines: Vec<Machine>,
-    pub clients: Crowd,
+    pub hosts: Vec<Machine>,
+    pub clients: AllClients,
     pub faults: Faults,
-    pub tending: Tending,
+    pub member_changes: MemberChanges,
     pub files: Files,
-    pub office: Option<Box<Offices>>,
+    pub office: Option<Box<OfficeSim>>,
     pub seed: u64,
     /// The number of events delivered so far.
     pub steps: u64,
@@ -53,7 +53,7 @@ pub struct World {
     /// The virtual time and the fastest clock's reading at each moment when a clock was changed.
     pub fastest: Vec<(u64, i64)>,
     boots: u32,
-    piled: usize,
+    buffered: usize,
     starts: Vec<u32>,
     /// The request id of each (client, attempt) of the clients that are checked during the run.
     requests: BTreeMap<(usize, AttemptId), Uuid>,
@@ -62,33 +62,36 @@ pub struct World {
 impl World {
     pub fn new(config: &Config) -> Self {
         let mut workload = Workload::draw(config.seed);
-        let tune = Tune::draw(config);
+        let tune = Params::draw(config);
         if let Some(clients) = config.clients {
             workload.clients = clients.clamp(1, fixtures::CLIENTS_MAX);
         }
-        let with_office = office::is_in(config);
+        let with_office = office::has_office(config);
         if with_office {
             workload.clients = 0;
         }
         // Build the image even if this run does not use it, so that all runs of the process find it ready.
         let image = image::image(tune.nodes);
-        let mut machines = if tune.from_nothing { image::empty(tune.nodes) } else { image.machines() };
+        let mut hosts = if tune.from_scratch { image::empty(tune.nodes) } else { image.machines() };
         if [Kind::Join, Kind::Replace, Kind::Recover].iter().any(|kind| Faults::plans(config, *kind)) {
-            let places = machines.len()..machines.len() + SPARES;
-            machines.extend(places.map(image::spare));
+            let places = hosts.len()..hosts.len() + SPARES;
+            hosts.extend(places.map(image::spare));
         }
-        let places = machines.len();
+        let places = hosts.len();
         let nodes: Vec<u64> = (1..=places as u64).collect();
         let officers = Population::new(config.seed, &nodes, workload);
-        let clients =
-            if with_office { Crowd::only(officers) } else { Crowd::draw(config.seed, &nodes, officers) };
+        let clients = if with_office {
+            AllClients::only(officers)
+        } else {
+            AllClients::draw(config.seed, &nodes, officers)
+        };
         let faults = Faults::plan(config, tune.nodes, clients.count());
         let w = Core::new(config.seed, places, clients.count(), tune, config.trace);
         let hall = clients.hall.as_ref().map(|hall| hall.office);
-        let services = Services::new(hall, clients.exchange.is_some());
-        let mut world = Self::with(w, machines, clients, faults, config.seed);
-        if world.w.tune.from_nothing {
-            image::furnish(&mut world);
+        let services = ServiceCheckers::new(hall, clients.exchange.is_some());
+        let mut world = Self::with(w, hosts, clients, faults, config.seed);
+        if world.w.tune.from_scratch {
+            image::load_fixtures(&mut world);
         }
         world.w.watch.services = services;
         world.begin_clients();
@@ -99,27 +102,27 @@ impl World {
     }
 
     /// Creates a world with empty disks, no clients and no faults.
-    pub fn quiet(tune: Tune) -> Self {
+    pub fn quiet(tune: Params) -> Self {
         let nodes = tune.nodes;
         let workload = Workload { clients: 0, ..Workload::draw(0) };
         let ids: Vec<u64> = (1..=nodes as u64).collect();
-        let clients = Crowd::only(Population::new(0, &ids, workload));
+        let clients = AllClients::only(Population::new(0, &ids, workload));
         let w = Core::new(0, nodes, 0, tune, false);
         Self::with(w, image::empty(nodes), clients, Faults::default(), 0)
     }
 
-    fn with(mut w: Core, machines: Vec<Machine>, clients: Crowd, faults: Faults, seed: u64) -> Self {
+    fn with(mut w: Core, hosts: Vec<Machine>, clients: AllClients, faults: Faults, seed: u64) -> Self {
         w.net.keep_old = faults.wants_old();
-        let nodes = machines.len();
+        let nodes = hosts.len();
         let first = image::record(0, w.tune.nodes);
         w.cluster = first.cluster;
-        let tending = Tending::new(first.members);
+        let member_changes = MemberChanges::new(first.members);
         let mut world = Self {
             w,
-            machines,
+            hosts,
             clients,
             faults,
-            tending,
+            member_changes,
             files: Files::new(seed),
             office: None,
             seed,
@@ -127,7 +130,7 @@ impl World {
             clocks: Vec::new(),
             fastest: Vec::new(),
             boots: 0,
-            piled: 0,
+            buffered: 0,
             starts: vec![0; nodes],
             requests: BTreeMap::new(),
         };
@@ -135,7 +138,7 @@ impl World {
         for node in 0..nodes {
             world.start(node);
         }
-        let Some(live) = &world.machines[0].live else { return world };
+        let Some(live) = &world.hosts[0].process else { return world };
         let view = live.reader.view();
         // A freshly opened, undamaged store is always readable.
         let outbox = view.outbox(None, usize::MAX).unwrap_or_default();
@@ -149,15 +152,19 @@ impl World {
         self.note_clocks();
         for client in 0..self.clients.count() {
             let at = self.w.now + self.w.rng.world.gen_range(0..200_000);
-            self.w.queue.push(at, To::World, What::Client { client, event: Box::new(Event::Awake) });
+            self.w.queue.push(
+                at,
+                Recipient::World,
+                SimEvent::Client { client, event: Box::new(Event::Awake) },
+            );
         }
     }
 
     /// Records the fastest clock's current reading, and the reading it may reach before the run ends. Both
     /// are needed because midnight may be near, so events can be dated on either day.
     pub fn note_clocks(&mut self) {
-        let (now, together) = (self.w.now, self.w.together_ms);
-        let fastest = self.machines.iter().map(|m| m.clock.wall_ms(now, together)).max();
+        let (now, together) = (self.w.now, self.w.global_jump_ms);
+        let fastest = self.hosts.iter().map(|m| m.clock.wall_ms(now, together)).max();
         self.clocks.extend(fastest.into_iter().flat_map(|wall| [(now, wall), (now, wall + HORIZON_MS)]));
         self.fastest.extend(fastest.map(|wall| (now, wall)));
     }
@@ -165,7 +172,7 @@ impl World {
     /// Processes the next event. An empty queue is a progress violation.
     pub fn step(&mut self) {
         let Some(entry) = self.w.queue.pop() else {
-            self.w.watch.breach(Invariant::Progress, "nothing is left to happen".into());
+            self.w.watch.violation(Invariant::Progress, "nothing is left to happen".into());
             self.w.now += 1_000_000;
             return;
         };
@@ -174,8 +181,8 @@ impl World {
             services.now(entry.at);
         }
         let counted = match entry.to {
-            To::Node { node, boot } => self.at_node(node, boot, entry),
-            To::World => self.at_world(entry),
+            Recipient::Node { node, boot } => self.at_node(node, boot, entry),
+            Recipient::World => self.at_world(entry),
         };
         if counted {
             self.steps += 1;
@@ -184,14 +191,14 @@ impl World {
             }
         }
         while let Some(node) = self.w.appends.pop() {
-            self.machines[node].begin_appends(&mut self.w);
+            self.hosts[node].begin_appends(&mut self.w);
         }
         while let Some(exit) = self.w.exits.pop() {
             self.ended(exit);
         }
-        self.look_at_members();
-        self.look_at_files();
-        self.look_at_office();
+        self.observe_members();
+        self.observe_files();
+        self.poll_office();
     }
 
     fn mix(&mut self, tag: u64, at: usize) {
@@ -199,15 +206,15 @@ impl World {
     }
 
     fn at_node(&mut self, node: usize, boot: u32, entry: Entry) -> bool {
-        let machine = &mut self.machines[node];
-        let Some(live) = machine.live.as_mut().filter(|live| live.boot == boot) else { return false };
-        if machine.paused_until > self.w.now {
-            let until = machine.paused_until;
+        let host = &mut self.hosts[node];
+        let Some(live) = host.process.as_mut().filter(|live| live.boot == boot) else { return false };
+        if host.paused_until > self.w.now {
+            let until = host.paused_until;
             self.w.queue.defer(entry, until);
             return false;
         }
-        let tag = entry.what.tag();
-        if !live.on(entry.what, entry.due, &mut self.w) {
+        let tag = entry.event.tag();
+        if !live.on(entry.event, entry.due, &mut self.w) {
             return false;
         }
         self.mix(tag, node);
@@ -215,43 +222,43 @@ impl World {
     }
 
     fn at_world(&mut self, entry: Entry) -> bool {
-        match &entry.what {
-            What::Arrive(arrival) => {
+        match &entry.event {
+            SimEvent::Arrive(arrival) => {
                 if let At::Node(node) = arrival.to
-                    && self.machines[node].paused_until > self.w.now
+                    && self.hosts[node].paused_until > self.w.now
                 {
                     // The packet waits in the paused host's buffers.
-                    if self.piled < PILE_MAX {
-                        self.piled += 1;
-                        let until = self.machines[node].paused_until;
+                    if self.buffered < BUFFERED_MAX {
+                        self.buffered += 1;
+                        let until = self.hosts[node].paused_until;
                         self.w.queue.defer(entry, until);
                     }
                     return false;
                 }
             }
-            What::Client { .. } | What::Start { .. } | What::Fault(_) | What::Office(_) => {}
+            SimEvent::Client { .. } | SimEvent::Start { .. } | SimEvent::Fault(_) | SimEvent::Office(_) => {}
             _ => return false,
         }
         if entry.at != entry.due {
-            self.piled = self.piled.saturating_sub(1);
+            self.buffered = self.buffered.saturating_sub(1);
         }
-        match entry.what {
-            What::Arrive(arrival) => self.arrive(*arrival),
-            What::Client { client, event } => {
+        match entry.event {
+            SimEvent::Arrive(arrival) => self.arrive(*arrival),
+            SimEvent::Client { client, event } => {
                 self.mix(40, client);
                 self.client(client, *event);
                 true
             }
-            What::Start { node } => {
+            SimEvent::Start { node } => {
                 self.start(node);
                 false
             }
-            What::Office(happening) => {
+            SimEvent::Office(happening) => {
                 self.in_office(*happening);
                 false
             }
-            What::Fault(at) => {
-                self.go_on(at);
+            SimEvent::Fault(at) => {
+                self.continue_fault(at);
                 false
             }
             _ => false,
@@ -265,8 +272,8 @@ impl World {
         }
         let node = match arrival.to {
             At::Client(client) => {
-                let Packet::Answer(event) = arrival.packet else { return false };
-                if let Event::Answer { attempt, .. } | Event::Seen { attempt, .. } = &*event {
+                let Packet::Response(event) = arrival.packet else { return false };
+                if let Event::Response { attempt, .. } | Event::ReadResponse { attempt, .. } = &*event {
                     self.w.net.open.remove(&(client, *attempt));
                 }
                 self.mix(41, client);
@@ -281,47 +288,51 @@ impl World {
             return false;
         }
         let foreign = self.is_foreign(node);
-        let Some(live) = self.machines[node].live.as_mut().filter(|_| {
+        let Some(live) = self.hosts[node].process.as_mut().filter(|_| {
             // Clients never contact an abandoned cluster.
             !foreign || matches!(arrival.from, At::Node(_))
         }) else {
-            self.nobody_there(node, arrival);
+            self.reject_packet(node, arrival);
             return false;
         };
         let w = &mut self.w;
-        if w.trace.on() && !matches!(arrival.packet, Packet::Gossip { .. }) {
+        if w.trace.is_enabled() && !matches!(arrival.packet, Packet::Gossip { .. }) {
             let line = format!("{:?} -> n{}: {:?}", arrival.from, node + 1, arrival.packet);
-            w.trace.say(w.now, format_args!("{line}"));
+            w.trace.log(w.now, format_args!("{line}"));
         }
         match (arrival.from, arrival.packet) {
             (At::Node(from), Packet::Raft(messages)) => live.messages(w, from as u64 + 1, messages),
             (At::Node(from), Packet::Gossip { gossip, taken }) => {
-                live.hear(w, from as u64 + 1, &gossip, taken)
+                live.on_gossip(w, from as u64 + 1, &gossip, taken)
             }
             (At::Node(_), Packet::Hello { hello, answers }) => live.greeted(w, &hello, answers),
             (
                 At::Node(from),
-                packet @ (Packet::CopyBegin { .. }
-                | Packet::CopyWanted { .. }
-                | Packet::CopyChunk { .. }
-                | Packet::CopyDone { .. }),
-            ) => live.copy_packet(w, from, packet),
+                packet @ (Packet::SnapshotBegin { .. }
+                | Packet::SnapshotWanted { .. }
+                | Packet::SnapshotChunk { .. }
+                | Packet::SnapshotDone { .. }),
+            ) => live.snapshot_packet(w, from, packet),
             (At::Node(from), Packet::Disowned) => live.disowned(w, from as u64 + 1),
-            (At::Node(_), Packet::Removed) => live.told_removed(w),
+            (At::Node(_), Packet::Removed) => live.on_removed(w),
             (At::Node(from), Packet::Forward { id, payload }) => live.forwarded(w, from, id, &payload),
             (At::Node(_), Packet::Forwarded { id, result }) => live.forward_answered(w, id, result.as_ref()),
             (At::Client(client), Packet::Command { attempt, request }) => {
                 live.command(w, client, attempt, *request);
             }
             (At::Client(client), Packet::Read { attempt, query }) => live.read(w, client, attempt, query),
-            (At::Client(client), Packet::Word(word)) => {
-                if !live.hear_word(w, client, word) {
-                    w.broken(client, SAID, false, 2_000);
+            (At::Client(client), Packet::Notice(word)) => {
+                if !live.on_notice(w, client, word) {
+                    w.broken(client, NOTICE_ATTEMPT, false, 2_000);
                 }
             }
-            (At::Node(_), Packet::Attendance(standing)) => live.told_of_stations(w, standing),
-            (At::Node(from), Packet::Deliveries { id, ask }) => live.asked_of_deliveries(w, from, id, &ask),
-            (At::Node(_), Packet::DeliveriesTold { id, told }) => live.told_of_deliveries(id, told),
+            (At::Node(_), Packet::Attendance(stations)) => live.on_stations_report(w, stations),
+            (At::Node(from), Packet::Deliveries { id, query: ask }) => {
+                live.on_deliveries_query(w, from, id, &ask)
+            }
+            (At::Node(_), Packet::DeliveriesResponse { id, response: told }) => {
+                live.on_deliveries_response(id, told)
+            }
             _ => return false,
         }
         self.mix(42, node);
@@ -332,48 +343,50 @@ impl World {
     /// other's hello. Raft messages and snapshots from an abandoned cluster are let through anyway: the new
     /// cluster remembers the old cluster's ids, and the receiver must reject them itself.
     fn is_connected(&self, from: usize, to: usize, packet: &Packet) -> bool {
-        let (sender, receiver) = (&self.machines[from], &self.machines[to]);
-        let took = |machine: &Machine, other: &Machine, place| {
-            machine.live.as_ref().is_none_or(|live| live.has_greeted(place, other.incarnation))
+        let (sender, receiver) = (&self.hosts[from], &self.hosts[to]);
+        let took = |host: &Machine, other: &Machine, place| {
+            host.process.as_ref().is_none_or(|live| live.has_greeted(place, other.incarnation))
         };
         match packet {
             Packet::Hello { .. } | Packet::Disowned | Packet::Removed => true,
-            Packet::Raft(_) | Packet::CopyBegin { .. } if self.is_foreign(from) => !self.is_foreign(to),
+            Packet::Raft(_) | Packet::SnapshotBegin { .. } if self.is_foreign(from) => !self.is_foreign(to),
             _ => took(receiver, sender, from) && took(sender, receiver, to),
         }
     }
 
     /// Handles a packet for a process that is down. The sender is usually, but not always, notified.
-    fn nobody_there(&mut self, node: usize, arrival: Arrival) {
-        let says_so = self.w.rng.net.gen_bool(0.7);
+    fn reject_packet(&mut self, node: usize, arrival: Arrival) {
+        let notifies = self.w.rng.net.gen_bool(0.7);
         match (arrival.from, arrival.packet) {
-            (At::Node(from), Packet::Forward { id, .. }) if says_so => {
+            (At::Node(from), Packet::Forward { id, .. }) if notifies => {
                 self.w.send_forwarded(node, from, id, None);
             }
-            (At::Node(from), Packet::Raft(_)) if says_so && self.w.rng.net.gen_bool(0.1) => {
+            (At::Node(from), Packet::Raft(_)) if notifies && self.w.rng.net.gen_bool(0.1) => {
                 self.w.unreachable(from, node, 2_000);
             }
             (At::Client(client), Packet::Command { attempt, .. } | Packet::Read { attempt, .. })
-                if says_so =>
+                if notifies =>
             {
                 self.w.broken(client, attempt, false, 2_000);
             }
-            (At::Client(client), Packet::Word(_)) if says_so => self.w.broken(client, SAID, false, 2_000),
+            (At::Client(client), Packet::Notice(_)) if notifies => {
+                self.w.broken(client, NOTICE_ATTEMPT, false, 2_000)
+            }
             _ => {}
         }
     }
 
     fn client(&mut self, client: usize, event: Event) {
-        if self.w.trace.on() && !matches!(event, Event::Awake) {
+        if self.w.trace.is_enabled() && !matches!(event, Event::Awake) {
             let line = format!("client {client} learns {event:?}");
-            self.w.trace.say(self.w.now, format_args!("{line}"));
+            self.w.trace.log(self.w.now, format_args!("{line}"));
         }
-        if let Event::Answer { attempt, result, .. } = &event
+        if let Event::Response { attempt, result, .. } = &event
             && let Some(request) = self.requests.remove(&(client, *attempt))
             && let Some(services) = &mut self.w.watch.services
         {
-            services.answered(request, result);
-            self.w.watch.judge_services();
+            services.record_response(request, result);
+            self.w.watch.check_services();
         }
         let mut actions = Vec::new();
         let wall = self.w.true_ms() + self.faults.client_offset_ms(client);
@@ -383,16 +396,16 @@ impl World {
                 Action::Wake { at_us } => {
                     let event = Box::new(Event::Awake);
                     let at = at_us.max(self.w.now + 1);
-                    self.w.queue.push(at, To::World, What::Client { client, event });
+                    self.w.queue.push(at, Recipient::World, SimEvent::Client { client, event });
                 }
-                Action::Tell { node, word } => self.w.send_word(client, node as usize - 1, word),
-                Action::Pass { ms } => self.pass(ms),
+                Action::Notify { node, notice: word } => self.w.send_notice(client, node as usize - 1, word),
+                Action::AdvanceClocks { ms } => self.advance_clocks(ms),
                 Action::Command { attempt, node, request } => {
                     if client >= self.clients.officers.count()
                         && let Some(services) = &mut self.w.watch.services
                     {
                         let CommandRequest { request_id, principal, target, command, .. } = &*request;
-                        services.asked(*request_id, principal, target, command);
+                        services.record_call(*request_id, principal, target, command);
                         self.requests.insert((client, attempt), *request_id);
                     }
                     let packet = Packet::Command { attempt, request };
@@ -411,8 +424,8 @@ impl World {
     }
 
     /// Advances all clocks together by `ms`.
-    pub fn pass(&mut self, ms: i64) {
-        self.w.together_ms += ms;
+    pub fn advance_clocks(&mut self, ms: i64) {
+        self.w.global_jump_ms += ms;
         self.note_clocks();
     }
 
@@ -420,53 +433,53 @@ impl World {
 
     /// Starts a node's process if it is down and allowed to run.
     pub fn start(&mut self, node: usize) {
-        let machine = &mut self.machines[node];
-        if machine.live.is_some() || machine.gone || machine.held {
+        let host = &mut self.hosts[node];
+        if host.process.is_some() || host.gone || host.held {
             return;
         }
         self.boots += 1;
         // Raft's timers are drawn from the seed, so that elections differ between runs.
-        match Live::start(machine, self.boots, self.seed, &mut self.w) {
+        match Process::start(host, self.boots, self.seed, &mut self.w) {
             Ok(live) => {
                 self.w.boots[node] = Some(live.boot);
-                if self.w.trace.on() {
+                if self.w.trace.is_enabled() {
                     let applied = live.applied();
-                    self.w.trace.say(self.w.now, format_args!("n{} starts, applied {applied}", node + 1));
+                    self.w.trace.log(self.w.now, format_args!("n{} starts, applied {applied}", node + 1));
                 }
-                machine.live = Some(live);
+                host.process = Some(live);
             }
             Err(StartError::Io(error)) => {
-                self.w.watch.breach(Invariant::StopsWhenWrong, format!("node {}: {error}", node + 1));
+                self.w.watch.violation(Invariant::StopsWhenWrong, format!("node {}: {error}", node + 1));
             }
-            Err(StartError::Wrong(reason)) => {
-                machine.gone = true;
+            Err(StartError::InvalidData(reason)) => {
+                host.gone = true;
                 if reason == REASON_REMOVED {
                     return self.w.watch_left(node);
                 }
-                let damaged = machine.damaged;
+                let damaged = host.damaged;
                 self.w.watch_quarantine(node, damaged, &format!("at its start: {reason}"));
             }
         }
     }
 
     /// Stops a node's process and breaks the attempts that it had not answered.
-    pub fn stop(&mut self, node: usize, how: End) {
-        let machine = &mut self.machines[node];
-        let Some(live) = &machine.live else { return };
+    pub fn stop(&mut self, node: usize, how: ExitKind) {
+        let host = &mut self.hosts[node];
+        let Some(live) = &host.process else { return };
         let attempts = live.attempts();
-        machine.down(how, &mut self.w);
+        host.down(how, &mut self.w);
         self.w.boots[node] = None;
         self.files_down(node, how);
-        if self.w.trace.on() {
-            self.w.trace.say(self.w.now, format_args!("n{} is down: {how:?}", node + 1));
+        if self.w.trace.is_enabled() {
+            self.w.trace.log(self.w.now, format_args!("n{} is down: {how:?}", node + 1));
         }
         // A host that lost power may not reset its connections.
-        let quiet = how == End::PowerLost && self.w.rng.net.gen_bool(0.5);
-        for other in 0..self.machines.len() {
+        let quiet = how == ExitKind::PowerLost && self.w.rng.net.gen_bool(0.5);
+        for other in 0..self.hosts.len() {
             if other != node {
                 self.w.net.break_connection(node, other);
                 self.w.net.break_connection(other, node);
-                if let Some(live) = &mut self.machines[other].live {
+                if let Some(live) = &mut self.hosts[other].process {
                     live.disconnected(node);
                 }
                 if !quiet {
@@ -484,36 +497,36 @@ impl World {
     /// Handles the exit of a process and schedules its restart.
     fn ended(&mut self, exit: Exit) {
         let Exit { node, how, reason, expected } = exit;
-        if self.machines[node].live.is_none() {
+        if self.hosts[node].process.is_none() {
             return;
         }
-        if self.w.trace.on() {
-            self.w.trace.say(self.w.now, format_args!("n{} ends: {reason}", node + 1));
+        if self.w.trace.is_enabled() {
+            self.w.trace.log(self.w.now, format_args!("n{} ends: {reason}", node + 1));
         }
         if !expected {
             let detail = format!("the process of sound node {} ends: {reason}", node + 1);
-            self.w.watch.breach(Invariant::StopsWhenWrong, detail);
+            self.w.watch.violation(Invariant::StopsWhenWrong, detail);
         }
         self.stop(node, how);
-        if self.machines[node].damaged {
+        if self.hosts[node].damaged {
             self.starts[node] += 1;
             // An operator takes a repeatedly failing host out of service.
-            self.machines[node].gone |= self.starts[node] >= DAMAGED_STARTS_MAX;
+            self.hosts[node].gone |= self.starts[node] >= DAMAGED_STARTS_MAX;
         }
         self.start_later(node, RESTART_US);
     }
 
     pub fn start_later(&mut self, node: usize, (from, to): (u64, u64)) {
         let at = self.w.now + self.w.rng.world.gen_range(from..=to);
-        self.w.queue.push(at, To::World, What::Start { node });
+        self.w.queue.push(at, Recipient::World, SimEvent::Start { node });
     }
 
     pub fn set_clock(&mut self, node: usize, change: impl Fn(&mut Clock, u64)) {
         let now = self.w.now;
-        let machine = &mut self.machines[node];
-        change(&mut machine.clock, now);
-        if let Some(live) = &mut machine.live {
-            live.clock = machine.clock;
+        let host = &mut self.hosts[node];
+        change(&mut host.clock, now);
+        if let Some(live) = &mut host.process {
+            live.clock = host.clock;
         }
         self.note_clocks();
     }
@@ -522,12 +535,12 @@ impl World {
 
     /// Returns the ready leader. If several nodes claim to lead, returns the one with the highest term.
     pub fn ready_leader(&self) -> Option<usize> {
-        let leads = |(node, machine): (usize, &Machine)| {
-            let live = machine.live.as_ref().filter(|live| live.is_open() && live.ready())?;
+        let leads = |(node, host): (usize, &Machine)| {
+            let live = host.process.as_ref().filter(|live| live.is_open() && live.ready())?;
             Some((live.role.term, node))
         };
         let own = |(node, _): &(usize, &Machine)| !self.is_foreign(*node);
-        self.machines.iter().enumerate().filter(own).filter_map(leads).max().map(|(_, node)| node)
+        self.hosts.iter().enumerate().filter(own).filter_map(leads).max().map(|(_, node)| node)
     }
 
     /// Returns true if the node is a member of the current cluster.
@@ -536,14 +549,14 @@ impl World {
     }
 
     /// Returns true if the node has applied the highest feature level that this release knows.
-    pub fn is_raised(&self, node: usize) -> bool {
-        self.machines[node].live.as_ref().is_some_and(|live| live.reader.level() >= level::known())
+    pub fn is_at_latest_level(&self, node: usize) -> bool {
+        self.hosts[node].process.as_ref().is_some_and(|live| live.reader.level() >= level::known())
     }
 
     /// Returns true if every running member has applied all entries.
-    pub fn equally_far(&self) -> bool {
+    pub fn all_caught_up(&self) -> bool {
         let mut running =
-            self.machines.iter().filter_map(|m| m.live.as_ref()).filter(|live| self.is_member(live.ix));
+            self.hosts.iter().filter_map(|m| m.process.as_ref()).filter(|live| self.is_member(live.ix));
         let Some(first) = running.next() else { return false };
         let (index, watermark) = (first.applied(), first.watermark());
         let last = self.w.watch.last();
@@ -551,8 +564,8 @@ impl World {
     }
 
     fn sample(&mut self) {
-        for machine in &self.machines {
-            if let Some(live) = &machine.live {
+        for host in &self.hosts {
+            if let Some(live) = &host.process {
                 live.sample(&mut self.w);
             }
         }

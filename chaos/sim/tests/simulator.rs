@@ -2,7 +2,7 @@
 //! injected, and failing runs are minimised.
 
 use okno_checks::invariants::Invariant;
-use okno_sim::{BatchConfig, Config, Kind, Run, batch, config::kinds_of, minimise};
+use okno_sim::{BatchConfig, Config, Kind, Run, batch, config::parse_kinds, minimise};
 
 /// The default batch size, which takes a few seconds on one core. `OKNO_SEEDS` overrides it.
 const SEEDS: u64 = 100;
@@ -53,17 +53,17 @@ fn every_invariant_holds_in_a_quick_batch() {
         .iter()
         .map(|f| format!("{} -> {}: {}", f.config, f.failure.id(), f.failure.detail))
         .collect();
-    assert!(report.held(), "{:?} {}", report.lacks, shown.join("\n"));
+    assert!(report.held(), "{:?} {}", report.gaps, shown.join("\n"));
     assert!(report.steps_min >= 1_000, "{}", report.steps_min);
     for (id, held) in &report.held {
         assert_eq!(*held, report.runs, "{}", id.id());
     }
     // Check coverage: leaders change, messages and timers occur, and some callers get unknown outcomes.
-    let f = report.figures;
+    let f = report.stats;
     let reached = [f.terms, f.sent, f.consumed, f.timers_set, f.timers_fired, f.acknowledged, f.markers];
     assert!(reached.iter().all(|n| *n > 20), "{f:?}");
     // Check coverage of halls and channels: visitors served or returning, unattended windows, lapsed
-    // deliveries and forged verdicts. Rare events are required only of larger batches (`lacks`).
+    // deliveries and forged verdicts. Rare events are required only of larger batches (`gaps`).
     let (hall, exchange) = (report.facts.hall, report.facts.exchange);
     let reached = [hall.taken, hall.slots, exchange.answered];
     assert!(reached.iter().all(|n| *n > 20), "{:?}", report.facts);
@@ -78,7 +78,7 @@ fn every_invariant_holds_in_a_quick_batch() {
 /// Exactly the enabled kinds of fault are injected.
 #[test]
 fn only_configured_kinds_happen() {
-    let kinds = kinds_of("loss,crash").expect("names of kinds");
+    let kinds = parse_kinds("loss,crash").expect("names of kinds");
     let run = Config { kinds: kinds.clone(), ..Config::new(0) };
     let config = BatchConfig { run, first_seed: 0, seeds: 40, threads: 2, until_failure: false };
     let report = batch(&config, |_| {});
@@ -89,12 +89,12 @@ fn only_configured_kinds_happen() {
 
 #[test]
 fn files_outlast_a_loss_of_power_between_file_and_commit() {
-    let kinds = kinds_of("upload,file-power-loss,clocks-together").expect("names of kinds");
+    let kinds = parse_kinds("upload,file-power-loss,clocks-together").expect("names of kinds");
     let run = Config { kinds, ..Config::new(0) };
     let report =
         batch(&BatchConfig { run, first_seed: 0, seeds: 60, threads: 2, until_failure: false }, |_| {});
     assert_eq!(report.failures, 0, "{:?}", report.failed);
-    let f = report.figures;
+    let f = report.stats;
     let cuts = report.injected.get(&Kind::FilePowerLoss).copied().unwrap_or(0);
     let reached = [cuts, f.files_stored, f.files_fetched, f.files_removed, f.files_dropped, f.files_unsynced];
     assert!(reached.iter().all(|n| *n > 0), "{reached:?}");
@@ -111,10 +111,10 @@ fn an_office_loses_and_regains_its_line() {
     let f = report.facts.office;
     let reached = [
         f.linked,
-        f.alone,
+        f.offline,
         f.crossed,
-        f.receipts_alone,
-        f.tickets_alone,
+        f.receipts_offline,
+        f.tickets_offline,
         f.tasks,
         f.reunions,
         f.admitted,

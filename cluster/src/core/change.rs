@@ -16,7 +16,7 @@
 use super::{driver::Driver, event::Effects, pins::Members};
 use crate::{
     api::NodeId,
-    status::{ChangeError, Changed, MemberPlan, QuorumPlan},
+    status::{ChangeError, MemberPlan, MembersChanged, QuorumPlan},
 };
 use bytes::Bytes;
 use okno_proto::address::Address;
@@ -40,17 +40,17 @@ pub const CHANGE_WITHIN_MS: u64 = 10_000;
 
 /// For this long after an election, the leader treats the position of a reachable member that has not
 /// responded as unknown rather than lagging.
-const ANSWERS_WITHIN_MS: u64 = 2_000;
+const FIRST_RESPONSE_MS: u64 = 2_000;
 
 /// The shell's knowledge of other nodes, passed to the driver whenever it changes.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Known {
+pub struct PeerInfo {
     /// The replicated feature level. No format of a higher level may be written.
     pub level: u32,
     /// The highest feature level that each node supports, from its handshake.
     pub levels: BTreeMap<NodeId, u32>,
     /// The members heard from within the last 2 s.
-    pub heard: BTreeSet<NodeId>,
+    pub reachable: BTreeSet<NodeId>,
     /// Nodes with a known incarnation that are not removed: their messages are accepted, unless they are barred.
     pub admitted: BTreeSet<NodeId>,
     /// The nodes whose messages are rejected, members or not, because the member table names another
@@ -59,24 +59,24 @@ pub struct Known {
     /// The incarnation that this node has pinned for each node.
     pub incarnations: BTreeMap<NodeId, Uuid>,
     /// New addresses that are still to be committed to the member table.
-    pub to_move: BTreeMap<NodeId, String>,
+    pub new_addresses: BTreeMap<NodeId, String>,
     /// The learners that hold all data stored outside the log. The leader promotes only these automatically.
     /// `None` means that there is no such data.
     pub complete: Option<BTreeSet<NodeId>>,
 }
 
-impl Known {
-    /// Collects the peer information. `level` is the replicated feature level, and `heard` the members heard
+impl PeerInfo {
+    /// Collects the peer information. `level` is the replicated feature level, and `reachable` the members heard
     /// from within the last 2 s.
-    pub fn new(level: u32, heard: BTreeSet<NodeId>, members: &Members) -> Self {
+    pub fn new(level: u32, reachable: BTreeSet<NodeId>, members: &Members) -> Self {
         Self {
             level,
             levels: members.levels().clone(),
-            heard,
+            reachable,
             admitted: members.admitted(),
             barred: members.barred().clone(),
             incarnations: members.incarnations().clone(),
-            to_move: members.to_move(),
+            new_addresses: members.new_addresses(),
             complete: None,
         }
     }
@@ -84,7 +84,7 @@ impl Known {
 
 /// A membership change in progress.
 #[derive(Debug)]
-pub struct Changing {
+pub struct PendingChange {
     /// The caller's ticket, or `None` if the leader started the change itself or has already responded.
     ticket: Option<u64>,
     plan: MemberPlan,
@@ -95,7 +95,7 @@ pub struct Changing {
 
 /// A configuration entry that apply has reached.
 #[derive(Debug, Clone)]
-pub struct Reaching {
+pub struct ConfigEntry {
     pub index: u64,
     pub term: u64,
     pub change: ConfChangeV2,
@@ -144,7 +144,7 @@ impl Driver {
         // change.
         self.flush(fx);
         match self.plan(change) {
-            Ok(plan) if dry_run => fx.changes.push((ticket, Ok(Changed { index: None, plan }))),
+            Ok(plan) if dry_run => fx.changes.push((ticket, Ok(MembersChanged { index: None, plan }))),
             Ok(plan) => self.propose_change(Some(ticket), change, plan, fx),
             Err(why) => fx.changes.push((ticket, Err(why))),
         }
@@ -156,7 +156,7 @@ impl Driver {
     fn named(&self, mut change: MemberChange) -> MemberChange {
         match &mut change {
             MemberChange::AddLearner { node_id, incarnation: incarnation @ None, .. } => {
-                *incarnation = self.known.incarnations.get(node_id).copied();
+                *incarnation = self.peer_info.incarnations.get(node_id).copied();
             }
             MemberChange::Move { term, .. } => *term = self.term(),
             _ => {}
@@ -175,7 +175,7 @@ impl Driver {
             return Err(ChangeError::Transferring);
         }
         // This is temporary: the level is raised within a second.
-        let (level, needs) = (self.known.level, change.level());
+        let (level, needs) = (self.peer_info.level, change.level());
         if level < needs {
             return Err(ChangeError::LevelLow { level, needs });
         }
@@ -203,17 +203,17 @@ impl Driver {
             MemberChange::Remove { .. } => {}
             MemberChange::Promote { node_id } => {
                 let node = *node_id;
-                let (level, needs) = (self.known.levels.get(&node).copied(), self.known.level);
+                let (level, needs) = (self.peer_info.levels.get(&node).copied(), self.peer_info.level);
                 if level.is_none_or(|level| level < needs) {
                     return Err(ChangeError::LevelUnsupported { node, level, needs });
                 }
                 let behind = self.behind(node);
-                if !self.is_able(node) && !mutants::is(Mutant::PromoteTooEarly) {
+                if !self.is_healthy(node) && !mutants::is(Mutant::PromoteTooEarly) {
                     return Err(self.unless_unknown(&[node], ChangeError::LearnerBehind { node, behind }));
                 }
             }
         }
-        if plan.after.able < plan.after.quorum && !mutants::is(Mutant::PromoteTooEarly) {
+        if plan.after.healthy < plan.after.quorum && !mutants::is(Mutant::PromoteTooEarly) {
             let voters = plan.after.voters.clone();
             return Err(self.unless_unknown(&voters, ChangeError::QuorumWouldBeLost(Box::new(plan))));
         }
@@ -247,7 +247,7 @@ impl Driver {
         let voters: Vec<NodeId> = table.voters().collect();
         QuorumPlan {
             quorum: voters.len() / 2 + 1,
-            able: voters.iter().filter(|id| self.is_able(**id)).count(),
+            healthy: voters.iter().filter(|id| self.is_healthy(**id)).count(),
             learners: table.learners().collect(),
             voters,
         }
@@ -262,7 +262,9 @@ impl Driver {
     /// Returns true if the member is reachable but its log position is not known yet.
     fn is_unknown(&self, node: NodeId) -> bool {
         let answered = || self.node.raft.prs().get(node).is_some_and(|p| p.matched > 0);
-        self.now_ms < self.led_since_ms + ANSWERS_WITHIN_MS && self.known.heard.contains(&node) && !answered()
+        self.now_ms < self.led_since_ms + FIRST_RESPONSE_MS
+            && self.peer_info.reachable.contains(&node)
+            && !answered()
     }
 
     /// Returns `why`, or `NotReady` while the log position of one of `nodes` is unknown.
@@ -272,8 +274,8 @@ impl Driver {
 
     /// Returns true if the member was heard from recently and has caught up, so that it can count towards a
     /// quorum at once.
-    fn is_able(&self, node: NodeId) -> bool {
-        node == self.id || self.known.heard.contains(&node) && self.behind(node) <= self.caught_up()
+    fn is_healthy(&self, node: NodeId) -> bool {
+        node == self.id || self.peer_info.reachable.contains(&node) && self.behind(node) <= self.caught_up()
     }
 
     fn propose_change(
@@ -296,7 +298,7 @@ impl Driver {
             Ok(index) => {
                 debug_assert!(self.node.raft.has_pending_conf(), "raft took it for a change of members");
                 let (term, deadline_ms) = (self.term(), self.now_ms + CHANGE_WITHIN_MS);
-                self.changing = Some(Changing { ticket, plan, index, term, deadline_ms });
+                self.changing = Some(PendingChange { ticket, plan, index, term, deadline_ms });
             }
             Err(why) => fx.changes.extend(ticket.map(|ticket| (ticket, Err(why)))),
         }
@@ -308,7 +310,7 @@ impl Driver {
         if self.leading.is_none() || self.changing.is_some() {
             return;
         }
-        let complete = |node: &NodeId| self.known.complete.as_ref().is_none_or(|all| all.contains(node));
+        let complete = |node: &NodeId| self.peer_info.complete.as_ref().is_none_or(|all| all.contains(node));
         let learners: Vec<NodeId> = self.table.learners().filter(complete).collect();
         if !learners.is_empty() {
             // Append queued proposals first, for the same reason as in `change`.
@@ -323,11 +325,12 @@ impl Driver {
     }
 
     /// Proposes the member addresses that were given to this node while it was stopped. Called on every tick.
-    pub(super) fn move_told(&mut self, fx: &mut Effects) {
-        if self.leading.is_none() || self.changing.is_some() || self.known.to_move.is_empty() {
+    pub(super) fn propose_new_addresses(&mut self, fx: &mut Effects) {
+        if self.leading.is_none() || self.changing.is_some() || self.peer_info.new_addresses.is_empty() {
             return;
         }
-        let change = self.named(MemberChange::Move { addresses: self.known.to_move.clone(), term: 0 });
+        let change =
+            self.named(MemberChange::Move { addresses: self.peer_info.new_addresses.clone(), term: 0 });
         if let Ok(plan) = self.plan(&change) {
             self.propose_change(None, &change, plan, fx);
         }
@@ -335,8 +338,8 @@ impl Driver {
 
     /// Switches raft to the configuration of an entry that apply has reached. Apply is blocked until this is
     /// done.
-    pub(super) fn configure(&mut self, entry: Reaching, fx: &mut Effects) {
-        let Reaching { index, term, ref change, ref table } = entry;
+    pub(super) fn configure(&mut self, entry: ConfigEntry, fx: &mut Effects) {
+        let ConfigEntry { index, term, ref change, ref table } = entry;
         // A snapshot has replaced this entry or is about to. Raft uses the snapshot's configuration, and
         // installing it unblocks apply.
         if index <= self.applied() || self.node.raft.raft_log.unstable_snapshot().is_some() {
@@ -379,7 +382,7 @@ impl Driver {
     /// Returns true if the remaining members can learn without this node that `index` is committed.
     fn others_know(&self, index: u64, table: &MemberTable) -> bool {
         if self.leading.is_none() {
-            return self.told_commit >= index;
+            return self.leader_commit >= index;
         }
         let progress = self.node.raft.prs();
         let knows = |id: &NodeId| progress.get(*id).is_some_and(|p| p.committed_index >= index);
@@ -394,7 +397,7 @@ impl Driver {
         let Some(change) = self.changing.take_if(|c| c.index <= applied) else { return };
         let Some(ticket) = change.ticket else { return };
         let result = if self.configured == (change.index, change.term) {
-            Ok(Changed { index: Some(change.index), plan: change.plan })
+            Ok(MembersChanged { index: Some(change.index), plan: change.plan })
         } else if self.applied_by_snapshot(change.index) {
             Err(ChangeError::OutcomeUnknown)
         } else {
@@ -405,7 +408,7 @@ impl Driver {
 
     pub(super) fn expire_change(&mut self, fx: &mut Effects) {
         let log = &self.node.raft.raft_log;
-        let cut_off = |c: &mut Changing| log.term(c.index).ok() != Some(c.term);
+        let cut_off = |c: &mut PendingChange| log.term(c.index).ok() != Some(c.term);
         if let Some(change) = self.changing.take_if(cut_off) {
             // Another leader's log, possibly shorter, replaced the entry here. Another node may still hold
             // it.

@@ -10,7 +10,7 @@ use raft::eraftpb::{EntryType, Message, MessageType};
 const CONTEXT_BYTES_MAX: usize = 64;
 
 #[derive(Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum CheckResult {
     Step,
     Drop(&'static str),
     Quarantine(Quarantine),
@@ -18,7 +18,7 @@ pub enum Verdict {
 
 /// The state of this node that validation needs.
 #[derive(Debug, Clone, Copy)]
-pub struct Facts {
+pub struct LocalState {
     pub own: NodeId,
     pub term: u64,
     pub last_index: u64,
@@ -30,12 +30,12 @@ pub struct Facts {
     pub backlog: bool,
 }
 
-pub fn check(from: NodeId, m: &Message, facts: Facts) -> Verdict {
-    use Verdict::{Drop, Step};
-    if m.from != from || m.to != facts.own || from == facts.own {
+pub fn check(from: NodeId, m: &Message, local: LocalState) -> CheckResult {
+    use CheckResult::{Drop, Step};
+    if m.from != from || m.to != local.own || from == local.own {
         return Drop("sender or receiver is not the link's");
     }
-    if !facts.admitted {
+    if !local.admitted {
         return Drop("sender is not a member");
     }
     let Some(kind) = MessageType::from_i32(m.msg_type) else {
@@ -60,7 +60,7 @@ pub fn check(from: NodeId, m: &Message, facts: Facts) -> Verdict {
     }
     match kind {
         MessageType::MsgAppend => {
-            if facts.backlog {
+            if local.backlog {
                 return Drop("apply is behind");
             }
             let mut size = 0usize;
@@ -84,11 +84,11 @@ pub fn check(from: NodeId, m: &Message, facts: Facts) -> Verdict {
         MessageType::MsgHeartbeat => {
             // A leader never sends a commit index beyond what the follower has acknowledged. If this log is
             // shorter, it has lost synced entries, and raft-rs would panic.
-            if m.term >= facts.term && m.commit > facts.last_index {
-                return Verdict::Quarantine(Quarantine {
+            if m.term >= local.term && m.commit > local.last_index {
+                return CheckResult::Quarantine(Quarantine {
                     reason: format!(
                         "the leader (node {from}) knows entry {} to be on this node's disk, but its log ends at {}",
-                        m.commit, facts.last_index
+                        m.commit, local.last_index
                     ),
                     remedy: "this node's log lost synced entries: remove its data and add it as a new member"
                         .into(),
@@ -97,7 +97,7 @@ pub fn check(from: NodeId, m: &Message, facts: Facts) -> Verdict {
             Step
         }
         MessageType::MsgAppendResponse => {
-            if facts.leads && m.term == facts.term && !m.reject && m.index > facts.last_index {
+            if local.leads && m.term == local.term && !m.reject && m.index > local.last_index {
                 return Drop("confirms entries that were never sent");
             }
             Step

@@ -10,7 +10,7 @@ use okno_storage::mutants::{self, Mutant};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A clock report older than this is ignored.
-pub const HEARD_WITHIN_MS: u64 = 2_000;
+pub const REPORT_TTL_MS: u64 = 2_000;
 /// How far a leader's timestamp may exceed the lower median of the members' clocks.
 pub const TOLERANCE_MS: i64 = 500;
 /// A larger forward jump of replicated time needs a majority of agreeing clocks.
@@ -21,16 +21,16 @@ pub const AGREE_MS: i64 = 10_000;
 pub const CLOCKS_MIN: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Heard {
-    said_ms: i64,
+struct ClockReport {
+    reported_ms: i64,
     at_ms: u64,
 }
 
-impl Heard {
+impl ClockReport {
     /// Extrapolates the reported time to the monotonic time `now_ms`.
-    fn shows(&self, now_ms: u64) -> i64 {
+    fn extrapolate(&self, now_ms: u64) -> i64 {
         let since = i64::try_from(now_ms.saturating_sub(self.at_ms)).unwrap_or(i64::MAX);
-        self.said_ms.saturating_add(since)
+        self.reported_ms.saturating_add(since)
     }
 }
 
@@ -39,14 +39,14 @@ impl Heard {
 pub struct ClockGuard {
     voters: usize,
     /// The voters, whose clocks count besides this node's. If `None`, every node counts.
-    only: Option<BTreeSet<NodeId>>,
-    heard: BTreeMap<NodeId, Heard>,
+    voter_ids: Option<BTreeSet<NodeId>>,
+    reports: BTreeMap<NodeId, ClockReport>,
 }
 
 /// The result of comparing this node's clock with the members'. It is valid only for the wall clock reading
 /// that produced it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Verdict {
+pub struct ClockCheck {
     /// The largest allowed offset of a timestamp from this node's clock, or `None` if there are too few
     /// clocks.
     pub ceiling_ms: Option<i64>,
@@ -57,9 +57,9 @@ pub struct Verdict {
     pub clocks: usize,
 }
 
-impl Verdict {
+impl ClockCheck {
     /// Returns the result for a node that has no reports yet.
-    pub fn alone(voters: usize) -> Self {
+    pub fn initial(voters: usize) -> Self {
         Self { ceiling_ms: None, agreed: voters == 1, ahead_ms: 0, clocks: 1 }
     }
     /// Returns true if this node's clock deviates so much that it should not lead.
@@ -74,41 +74,42 @@ impl Verdict {
 
 impl ClockGuard {
     pub fn new(voters: usize) -> Self {
-        Self { voters, only: None, heard: BTreeMap::new() }
+        Self { voters, voter_ids: None, reports: BTreeMap::new() }
     }
 
     /// Updates the voters after a membership change.
     pub fn set_voters(&mut self, voters: BTreeSet<NodeId>) {
         self.voters = voters.len();
-        self.only = Some(voters);
+        self.voter_ids = Some(voters);
     }
 
     /// Records a member's reported wall clock. Times at or before the Unix epoch are ignored.
-    pub fn hear(&mut self, node: NodeId, theirs_ms: i64, now_ms: u64) {
+    pub fn record(&mut self, node: NodeId, theirs_ms: i64, now_ms: u64) {
         if theirs_ms > 0 {
-            self.heard.insert(node, Heard { said_ms: theirs_ms, at_ms: now_ms });
+            self.reports.insert(node, ClockReport { reported_ms: theirs_ms, at_ms: now_ms });
         }
     }
 
     /// Returns a member's clock minus this node's, if it has reported recently.
     pub fn offset(&self, node: NodeId, wall_ms: i64, now_ms: u64) -> Option<i64> {
-        let heard = self.heard.get(&node).filter(|h| fresh(h, now_ms))?;
-        Some(heard.shows(now_ms).saturating_sub(wall_ms))
+        let reports = self.reports.get(&node).filter(|h| fresh(h, now_ms))?;
+        Some(reports.extrapolate(now_ms).saturating_sub(wall_ms))
     }
 
     /// Compares this node's current wall clock `wall_ms` with the voters' recent reports.
-    pub fn verdict(&self, wall_ms: i64, now_ms: u64) -> Verdict {
+    pub fn check(&self, wall_ms: i64, now_ms: u64) -> ClockCheck {
         let voters =
-            self.heard.iter().filter(|(node, _)| self.only.as_ref().is_none_or(|o| o.contains(node)));
+            self.reports.iter().filter(|(node, _)| self.voter_ids.as_ref().is_none_or(|o| o.contains(node)));
         let fresh = voters.filter(|(_, h)| fresh(h, now_ms));
-        let mut offsets: Vec<i64> = fresh.map(|(_, h)| h.shows(now_ms).saturating_sub(wall_ms)).collect();
+        let mut offsets: Vec<i64> =
+            fresh.map(|(_, h)| h.extrapolate(now_ms).saturating_sub(wall_ms)).collect();
         offsets.push(0);
         offsets.sort_unstable();
         let clocks = offsets.len();
         let median = offsets[(clocks - 1) / 2];
         let majority = self.voters / 2 + 1;
         let agreed = offsets.windows(majority).any(|w| w[majority - 1].saturating_sub(w[0]) <= AGREE_MS);
-        Verdict {
+        ClockCheck {
             ceiling_ms: (clocks >= CLOCKS_MIN).then(|| median.saturating_add(TOLERANCE_MS)),
             agreed,
             ahead_ms: median.saturating_neg(),
@@ -117,19 +118,19 @@ impl ClockGuard {
     }
 }
 
-fn fresh(heard: &Heard, now_ms: u64) -> bool {
-    now_ms.saturating_sub(heard.at_ms) <= HEARD_WITHIN_MS
+fn fresh(reports: &ClockReport, now_ms: u64) -> bool {
+    now_ms.saturating_sub(reports.at_ms) <= REPORT_TTL_MS
 }
 
-/// Returns the timestamp for a commit. `wall_ms` must be the reading that produced `verdict`. `replicated_ms`
+/// Returns the timestamp for a commit. `wall_ms` must be the reading that produced `check`. `replicated_ms`
 /// is replicated time; it is 0 before the first commit, which is exempt from the jump check.
-pub fn stamp(verdict: &Verdict, wall_ms: i64, replicated_ms: i64) -> Result<i64, StampError> {
-    let capped = match verdict.ceiling_ms.filter(|_| !mutants::is(Mutant::FastClockExpires)) {
+pub fn stamp(check: &ClockCheck, wall_ms: i64, replicated_ms: i64) -> Result<i64, StampError> {
+    let capped = match check.ceiling_ms.filter(|_| !mutants::is(Mutant::FastClockExpires)) {
         Some(ceiling) => wall_ms.min(wall_ms.saturating_add(ceiling)),
         None => wall_ms,
     };
     let time = capped.max(replicated_ms);
-    if replicated_ms > 0 && time - replicated_ms > STEP_MS && !verdict.agreed {
+    if replicated_ms > 0 && time - replicated_ms > STEP_MS && !check.agreed {
         return Err(StampError::ClockStep);
     }
     Ok(time)

@@ -1,12 +1,12 @@
 //! The driver's inputs ([`Event`]) and outputs ([`Effects`]): the whole interface between raft logic and I/O.
 
 use super::{
-    change::{Configured, Known, Reaching},
-    snapshots::CopyFacts,
+    change::{ConfigEntry, Configured, PeerInfo},
+    snapshots::SnapshotInfo,
 };
 use crate::{
     api::{Lane, NodeId, Proposal, ProposalOutcome, ReadError, RoleState, Settled},
-    status::{ChangeError, Changed, TransferError},
+    status::{ChangeError, MembersChanged, TransferError},
 };
 use bytes::Bytes;
 use okno_storage::{
@@ -51,25 +51,25 @@ pub enum Event {
     },
     /// Apply has reached a configuration entry and waits for raft to adopt it. The result appears in
     /// [`Effects::configured`].
-    Configuration(Box<Reaching>),
+    Configuration(Box<ConfigEntry>),
     /// Updated information about other nodes.
-    Known(Box<Known>),
-    /// The snapshot requested by [`Effects::take_copy`] is ready to send. `None` means that taking it failed.
-    Copied(Option<CopyFacts>),
+    PeerInfo(Box<PeerInfo>),
+    /// The snapshot requested by [`Effects::take_snapshot`] is ready to send. `None` means that taking it failed.
+    SnapshotTaken(Option<SnapshotInfo>),
     /// A snapshot transfer to `to` has ended. `installed` is true if it succeeded.
-    Sent {
+    SnapshotSent {
         to: NodeId,
         installed: bool,
     },
-    /// A complete, verified snapshot was received and is staged for installation under the number `copy`.
-    Received {
+    /// A complete, verified snapshot was received and is staged for installation under the number `snapshot`.
+    SnapshotReceived {
         from: NodeId,
         message: Box<Message>,
-        copy: u64,
+        snapshot: u64,
     },
     /// An offered snapshot was declined because this node has already applied its contents. `message`
     /// identifies the snapshot.
-    NotNeeded {
+    SnapshotNotNeeded {
         from: NodeId,
         message: Box<Message>,
     },
@@ -84,7 +84,7 @@ pub enum Event {
     },
     /// An internal commit of the leader, for which no caller waits. It is dropped unless this node leads in
     /// `term` and accepts proposals; its source then retries later.
-    Own {
+    InternalCommit {
         term: u64,
         data: Bytes,
     },
@@ -168,7 +168,7 @@ impl Persist {
 /// A received snapshot to install.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Install {
-    pub copy: u64,
+    pub snapshot: u64,
     pub index: u64,
     /// Raft's current term and vote.
     pub vote: (u64, u64),
@@ -195,16 +195,16 @@ pub struct Effects {
     pub reads: Vec<(u64, Vec<ReadRequest>)>,
     pub reads_failed: Vec<(ReadRequest, ReadError)>,
     pub transfers: Vec<(u64, Result<NodeId, TransferError>)>,
-    pub changes: Vec<(u64, Result<Changed, ChangeError>)>,
+    pub changes: Vec<(u64, Result<MembersChanged, ChangeError>)>,
     /// The new configuration, for which apply is waiting.
     pub configured: Option<Configured>,
-    /// True if a member needs truncated entries. Take a snapshot and send [`Event::Copied`].
-    pub take_copy: bool,
+    /// True if a member needs truncated entries. Take a snapshot and send [`Event::SnapshotTaken`].
+    pub take_snapshot: bool,
     /// Snapshot messages. Send the snapshot with each message to its `to`, and report the result with
-    /// [`Event::Sent`].
-    pub send_copies: Vec<Message>,
+    /// [`Event::SnapshotSent`].
+    pub send_snapshots: Vec<Message>,
     /// True if the snapshot that was taken can be deleted.
-    pub drop_copy: bool,
+    pub drop_snapshot: bool,
     /// The numbers of received snapshots that can be deleted.
     pub discard: Vec<u64>,
     pub role: Option<RoleState>,

@@ -3,7 +3,7 @@
 //! When raft reads entries to pass them to apply or to scan for configuration changes, normal entries are
 //! returned without their data. Apply reads the log itself, so copying the data would be wasted.
 
-use super::snapshots::Copies;
+use super::snapshots::SnapshotSource;
 use okno_storage::{
     error::StorageError as StoreError,
     log::{EntryKind, HardState, LogEntry, LogStore},
@@ -19,13 +19,13 @@ const CHUNK_BYTES: usize = 8 << 20;
 
 /// Holds the first error that raft hit while reading the log. raft-rs panics on any such error; this value
 /// decides whether the process exits (I/O error) or the node quarantines itself (corrupt data).
-pub type Unreadable = Arc<OnceLock<StoreError>>;
+pub type LogReadError = Arc<OnceLock<StoreError>>;
 
 pub struct LogView {
     log: LogStore,
     initial: RaftState,
-    copies: Copies,
-    unreadable: Unreadable,
+    snapshots: SnapshotSource,
+    unreadable: LogReadError,
 }
 
 impl LogView {
@@ -34,12 +34,12 @@ impl LogView {
         log: LogStore,
         hard_state: HardState,
         conf_state: ConfState,
-        copies: Copies,
-        unreadable: Unreadable,
+        snapshots: SnapshotSource,
+        unreadable: LogReadError,
     ) -> Self {
         let hard_state =
             RaftHardState { term: hard_state.term, vote: hard_state.vote, commit: hard_state.commit };
-        Self { log, initial: RaftState { hard_state, conf_state }, copies, unreadable }
+        Self { log, initial: RaftState { hard_state, conf_state }, snapshots, unreadable }
     }
 
     fn unreadable(&self, error: StoreError) -> Error {
@@ -132,6 +132,6 @@ impl Storage for LogView {
     }
 
     fn snapshot(&self, request_index: u64, to: u64) -> Result<Snapshot> {
-        self.copies.snapshot(self.log.first_index(), request_index, to)
+        self.snapshots.snapshot(self.log.first_index(), request_index, to)
     }
 }

@@ -86,7 +86,7 @@ impl Mailbox {
 
     /// Returns true if there is input that should start a turn. Apply progress counts only if `wanted`;
     /// otherwise it can wait for the next turn.
-    pub fn waits(&self, wanted: bool) -> bool {
+    pub fn has_input(&self, wanted: bool) -> bool {
         !self.events.is_empty()
             || self.pins.is_some()
             || self.later_pins.is_some()

@@ -6,19 +6,19 @@
 //! given them, a peer is dialled at every known address. Its certificate and handshake confirm its identity.
 
 use crate::api::NodeId;
-use okno_storage::members::{Members as MemberTable, Place};
+use okno_storage::members::{LogPosition, Members as MemberTable};
 use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Moved {
+pub struct AddressOverrides {
     /// The end of the node's log when it was given the addresses.
-    pub since: Place,
+    pub since: LogPosition,
     pub addresses: BTreeMap<NodeId, String>,
 }
 
-impl Moved {
+impl AddressOverrides {
     /// Returns the addresses that the member table does not reflect yet.
-    pub fn open(&self, table: &MemberTable) -> BTreeMap<NodeId, String> {
+    pub fn pending(&self, table: &MemberTable) -> BTreeMap<NodeId, String> {
         if table.moved_at > self.since {
             return BTreeMap::new();
         }

@@ -3,7 +3,7 @@
 
 use super::{
     driver::{Driver, RecoverError, Start, Timing, recover},
-    log_view::Unreadable,
+    log_view::LogReadError,
     pins, steps,
 };
 use crate::{
@@ -35,7 +35,7 @@ pub enum OpenError {
 
 /// The reason why the node must not run: its stores do not belong together, or this release cannot read them.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wrong {
+pub struct InvalidStores {
     pub reason: String,
     pub remedy: &'static str,
 }
@@ -48,8 +48,8 @@ pub struct Opened {
     /// The applied member table or, before the founding commit, the list given to `okno init`.
     pub table: Arc<MemberTable>,
     /// Set when raft panics because it could not read the log.
-    pub unreadable: Unreadable,
-    pub driver: Result<Driver, Wrong>,
+    pub unreadable: LogReadError,
+    pub driver: Result<Driver, InvalidStores>,
 }
 
 /// Opens and checks the stores, and builds the raft driver. `boot` must be unique for each start of the node.
@@ -77,14 +77,15 @@ pub fn open(
     let founding = state.reader().view().founding()?;
     let founded = founding.is_some();
     let synced = (record.synced_term, record.synced_index);
-    let recovered = recover((record.term, record.vote), log.hard_state()?, state.mark().commit, &log, synced);
-    let mut wrong = None;
+    let recovered =
+        recover((record.term, record.vote), log.hard_state()?, state.position().commit, &log, synced);
+    let mut invalid = None;
     // A restored or recovered cluster continues with another cluster's data, including its founding commit.
     if let Some((cluster, members)) = founding.filter(|_| record.later.genesis.is_none()) {
-        let said = members.iter().map(|m| (m.node_id, m.incarnation));
+        let recorded = members.iter().map(|m| (m.node_id, m.incarnation));
         let pinned = !(joined && record.pins.is_empty());
-        if cluster != record.cluster || pinned && !said.eq(record.pins.iter().copied()) {
-            wrong = Some(
+        if cluster != record.cluster || pinned && !recorded.eq(record.pins.iter().copied()) {
+            invalid = Some(
                 "the data's first commit names another cluster or other members than `identity`".to_owned(),
             );
         }
@@ -99,7 +100,7 @@ pub fn open(
     let above = steps::level_above(&state.reader());
     let mut newer = above.is_some();
     if newer {
-        wrong = above;
+        invalid = above;
     }
     let hard_state = match recovered {
         Ok(hard_state) => Some(hard_state),
@@ -108,14 +109,14 @@ pub fn open(
         }
         Err(error) => {
             newer |= matches!(error, RecoverError::Storage(StorageError::Newer { .. }));
-            wrong.get_or_insert(error.to_string());
+            invalid.get_or_insert(error.to_string());
             None
         }
     };
-    let unreadable = Unreadable::default();
-    let driver = match (hard_state, wrong) {
+    let unreadable = LogReadError::default();
+    let driver = match (hard_state, invalid) {
         (Some(hard_state), None) => {
-            let conf_state = ConfState::decode(&state.mark().conf_state[..])
+            let conf_state = ConfState::decode(&state.position().conf_state[..])
                 .map_err(|e| OpenError::Raft(format!("configuration state: {e}")))?;
             let start = Start {
                 id: record.node_id,
@@ -123,7 +124,7 @@ pub fn open(
                 log: log.clone(),
                 hard_state,
                 conf_state,
-                applied: state.mark().index,
+                applied: state.position().index,
                 founded,
                 pinned: !record.pins.is_empty() || joined,
                 synced,
@@ -132,8 +133,8 @@ pub fn open(
             };
             Ok(Driver::new(start, timing, logger).map_err(|e| OpenError::Raft(e.to_string()))?)
         }
-        (_, wrong) => Err(Wrong {
-            reason: wrong.unwrap_or_else(|| "the stores do not belong together".to_owned()),
+        (_, invalid) => Err(InvalidStores {
+            reason: invalid.unwrap_or_else(|| "the stores do not belong together".to_owned()),
             remedy: if newer { REMEDY_NEWER_PROGRAM } else { REMEDY_REBUILD },
         }),
     };
@@ -143,8 +144,8 @@ pub fn open(
 impl Opened {
     /// Builds the result for a node that has applied its own removal.
     fn removed(log: LogStore, state: StateStore, founded: bool) -> Self {
-        let wrong = Wrong { reason: REASON_REMOVED.into(), remedy: REMEDY_NEW_ID };
-        let (table, unreadable) = (Arc::default(), Unreadable::default());
-        Self { log, state, founded, table, unreadable, driver: Err(wrong) }
+        let invalid = InvalidStores { reason: REASON_REMOVED.into(), remedy: REMEDY_NEW_ID };
+        let (table, unreadable) = (Arc::default(), LogReadError::default());
+        Self { log, state, founded, table, unreadable, driver: Err(invalid) }
     }
 }

@@ -10,7 +10,7 @@
 //! - A non-founder is admitted by its certificate once this node has pinned the founders, and is pinned at
 //!   first contact. A removed id is never admitted again.
 
-use super::moved::Moved;
+use super::moved::AddressOverrides;
 use crate::{
     api::NodeId,
     settings::{ADMITTED_MAX, PROTOCOL, level},
@@ -40,17 +40,17 @@ pub struct Members {
     /// The non-founders in `known`, as stored or about to be stored in `identity`.
     later: BTreeMap<NodeId, Uuid>,
     /// Addresses that nodes advertised in their hello and that the member table lacks.
-    said: BTreeMap<NodeId, String>,
+    advertised: BTreeMap<NodeId, String>,
     /// Addresses given to this node while it was stopped.
-    moved: Moved,
+    overrides: AddressOverrides,
     levels: BTreeMap<NodeId, u32>,
     pinned: bool,
     /// Nodes that accepted this node's hello and have kept the same incarnation since.
-    taken_by: BTreeSet<NodeId>,
+    accepted_by: BTreeSet<NodeId>,
     /// Nodes whose hello was accepted before the member table named another incarnation of them.
     barred: BTreeSet<NodeId>,
     /// Members that reject this node because they have pinned another incarnation of it.
-    disowned_by: BTreeSet<NodeId>,
+    rejected_by: BTreeSet<NodeId>,
 }
 
 /// Builds the member table that applies before the founding commit, from the list given to `okno init`.
@@ -88,27 +88,27 @@ impl Members {
             table,
             known,
             later: record.later.pins.iter().copied().collect(),
-            said: BTreeMap::new(),
-            moved: Moved::default(),
+            advertised: BTreeMap::new(),
+            overrides: AddressOverrides::default(),
             levels: BTreeMap::from([(record.node_id, level::known())]),
             // A joining node does not wait for the founders, which may be gone. It neither votes nor
             // campaigns until the log makes it a voter.
             pinned: !record.pins.is_empty() || record.later.joined,
-            taken_by: BTreeSet::new(),
+            accepted_by: BTreeSet::new(),
             barred: BTreeSet::new(),
-            disowned_by: BTreeSet::new(),
+            rejected_by: BTreeSet::new(),
         }
     }
 
     /// Adds the addresses given to this node while it was stopped.
     #[must_use]
-    pub fn told(self, moved: Moved) -> Self {
-        Self { moved, ..self }
+    pub fn with_overrides(self, overrides: AddressOverrides) -> Self {
+        Self { overrides, ..self }
     }
 
     /// Returns the new addresses that are still to be committed to the member table.
-    pub fn to_move(&self) -> BTreeMap<NodeId, String> {
-        self.moved.open(&self.table)
+    pub fn new_addresses(&self) -> BTreeMap<NodeId, String> {
+        self.overrides.pending(&self.table)
     }
 
     /// Returns the member table as applied on this node.
@@ -133,7 +133,7 @@ impl Members {
         let gone = |id: &NodeId| table.is_removed(*id);
         self.known.retain(|id, _| !gone(id));
         self.later.retain(|id, _| !gone(id));
-        self.said.retain(|id, at| !gone(id) && table.get(*id).is_none_or(|m| m.peer_address != *at));
+        self.advertised.retain(|id, at| !gone(id) && table.get(*id).is_none_or(|m| m.peer_address != *at));
         self.barred.retain(|id| !gone(id));
         self.table = table;
     }
@@ -143,7 +143,7 @@ impl Members {
     pub fn dial(&self) -> BTreeMap<NodeId, Vec<String>> {
         let table = self.table.current.iter().map(|m| (m.node_id, m.peer_address.clone()));
         let mut all: BTreeMap<NodeId, Vec<String>> = BTreeMap::new();
-        for (node, address) in self.to_move().into_iter().chain(table).chain(self.said.clone()) {
+        for (node, address) in self.new_addresses().into_iter().chain(table).chain(self.advertised.clone()) {
             let places = all.entry(node).or_default();
             if !places.contains(&address) {
                 places.push(address);
@@ -190,15 +190,15 @@ impl Members {
     /// Returns the members not known to support `level`, each with the level that it last reported. Nothing
     /// may be written that they could not read (rule "frozen formats").
     pub fn below(&self, level: u32) -> Vec<(NodeId, Option<u32>)> {
-        let said = self.table.current.iter().map(|m| (m.node_id, self.level(m.node_id)));
-        said.filter(|(_, said)| said.is_none_or(|said| said < level)).collect()
+        let advertised = self.table.current.iter().map(|m| (m.node_id, self.level(m.node_id)));
+        advertised.filter(|(_, advertised)| advertised.is_none_or(|advertised| advertised < level)).collect()
     }
 
     /// Records that `node` rejects this node because it has pinned another incarnation. Returns true once a
     /// majority does, since a single member may be wrong. This node's id was then lost with its old data and
     /// will never be accepted again. A joining node does not know the members yet, so it counts the nodes
     /// that it dials.
-    pub fn disowned_by(&mut self, node: NodeId) -> bool {
+    pub fn rejected_by(&mut self, node: NodeId) -> bool {
         let member = self.table.get(self.own).is_some();
         let others: BTreeSet<NodeId> = if member {
             self.table.current.iter().map(|m| m.node_id).filter(|id| *id != self.own).collect()
@@ -206,21 +206,21 @@ impl Members {
             self.dial().into_keys().collect()
         };
         if others.contains(&node) {
-            self.disowned_by.insert(node);
+            self.rejected_by.insert(node);
         }
         let enough = ((others.len() + usize::from(member)) / 2 + 1).min(others.len());
-        enough > 0 && self.disowned_by.intersection(&others).count() >= enough
+        enough > 0 && self.rejected_by.intersection(&others).count() >= enough
     }
 
     /// Returns the members that permanently reject this node's hello.
     pub fn refused_by(&self) -> Vec<NodeId> {
-        self.disowned_by.iter().copied().collect()
+        self.rejected_by.iter().copied().collect()
     }
 
     /// Returns the founders that have not accepted this node's hello.
     pub fn missing(&self) -> Vec<NodeId> {
         let others = self.founders.iter().map(|m| m.node_id).filter(|id| *id != self.own);
-        others.filter(|id| !self.taken_by.contains(id)).collect()
+        others.filter(|id| !self.accepted_by.contains(id)).collect()
     }
 
     /// Returns the founders' incarnations, or `None` until they are pinned or all founders have accepted this
@@ -247,30 +247,30 @@ impl Members {
             feature_level: level::known(),
             protocol: PROTOCOL,
             to,
-            address: self.to_move().remove(&self.own).or_else(own).unwrap_or_default(),
+            address: self.new_addresses().remove(&self.own).or_else(own).unwrap_or_default(),
         }
     }
 
-    /// Handles a hello sent in reply to ours: validates it like [`Self::greet`], and records that its sender
+    /// Handles a hello sent in reply to ours: validates it like [`Self::on_hello`], and records that its sender
     /// accepted ours.
-    pub fn answered(&mut self, hello: &Hello, level: u32) -> Result<bool, Refusal> {
-        let news = self.greet(hello, level)?;
-        self.taken(hello.node, hello.incarnation);
-        Ok(news)
+    pub fn on_hello_reply(&mut self, hello: &Hello, level: u32) -> Result<bool, Refusal> {
+        let changed = self.on_hello(hello, level)?;
+        self.on_accepted(hello.node, hello.incarnation);
+        Ok(changed)
     }
 
     /// Records that `node` has accepted our hello, either by replying to it or by continuing to send after
     /// our reply to its own.
-    pub fn taken(&mut self, node: NodeId, incarnation: Uuid) {
+    pub fn on_accepted(&mut self, node: NodeId, incarnation: Uuid) {
         if self.known.get(&node) == Some(&incarnation) {
-            self.taken_by.insert(node);
-            self.disowned_by.remove(&node);
+            self.accepted_by.insert(node);
+            self.rejected_by.remove(&node);
         }
     }
 
     /// Validates a hello and records its contents. `level` is the replicated feature level, which the sender
     /// must support to read the log. Returns true if this added a pin of a non-founder or a new address.
-    pub fn greet(&mut self, hello: &Hello, level: u32) -> Result<bool, Refusal> {
+    pub fn on_hello(&mut self, hello: &Hello, level: u32) -> Result<bool, Refusal> {
         if hello.cluster != self.cluster {
             return Err(Refusal::Cluster(format!("{} meets {}", hello.cluster, self.cluster)));
         }
@@ -295,7 +295,7 @@ impl Members {
         if hello.feature_level < level {
             return Err(Refusal::Level { theirs: hello.feature_level, needed: level });
         }
-        let mut news = false;
+        let mut changed = false;
         match self.known.get(&hello.node) {
             Some(known) if self.pinned && *known != hello.incarnation => {
                 if !mutants::is(Mutant::AcceptWipedId) {
@@ -305,23 +305,23 @@ impl Members {
             Some(known) if *known == hello.incarnation => {}
             _ => {
                 self.known.insert(hello.node, hello.incarnation);
-                self.taken_by.remove(&hello.node);
+                self.accepted_by.remove(&hello.node);
             }
         }
         if !founder && self.later.get(&hello.node) != Some(&hello.incarnation) {
             self.later.insert(hello.node, hello.incarnation);
-            news = true;
+            changed = true;
         }
         let known = self.table.get(hello.node).is_some_and(|m| m.peer_address == hello.address);
         if known {
-            self.said.remove(&hello.node);
-        } else if !hello.address.is_empty() && self.said.get(&hello.node) != Some(&hello.address) {
-            self.said.insert(hello.node, hello.address.clone());
-            news = true;
+            self.advertised.remove(&hello.node);
+        } else if !hello.address.is_empty() && self.advertised.get(&hello.node) != Some(&hello.address) {
+            self.advertised.insert(hello.node, hello.address.clone());
+            changed = true;
         }
         self.barred.remove(&hello.node);
         self.levels.insert(hello.node, hello.feature_level);
-        Ok(news)
+        Ok(changed)
     }
 }
 
@@ -348,20 +348,20 @@ mod tests {
         let mut one = new(&record(1));
         let two = new(&record(2));
         assert_eq!(one.missing(), vec![2, 3]);
-        one.answered(&two.hello(1), 1).expect("a member");
+        one.on_hello_reply(&two.hello(1), 1).expect("a member");
         // Node 3 is reinitialised before anything is pinned, so its newest incarnation is accepted.
         let mut again = record(3);
-        one.answered(&new(&again).hello(1), 1).expect("a member");
+        one.on_hello_reply(&new(&again).hello(1), 1).expect("a member");
         again.incarnation = Uuid::from_u128(333);
         let third = new(&again);
-        one.greet(&third.hello(1), 1).expect("not pinned yet");
+        one.on_hello(&third.hello(1), 1).expect("not pinned yet");
         assert_eq!(one.missing(), vec![3], "this one has not taken our hello");
-        one.answered(&third.hello(1), 1).expect("it has now");
+        one.on_hello_reply(&third.hello(1), 1).expect("it has now");
         let pins = one.pins().expect("complete");
         assert_eq!(pins[2], (3, Uuid::from_u128(333)));
         one.set_pinned();
-        assert_eq!(one.greet(&new(&record(3)).hello(1), 1), Err(Refusal::Incarnation(3)));
-        one.greet(&third.hello(1), 1).expect("the pinned one");
+        assert_eq!(one.on_hello(&new(&record(3)).hello(1), 1), Err(Refusal::Incarnation(3)));
+        one.on_hello(&third.hello(1), 1).expect("the pinned one");
     }
 
     #[test]
@@ -373,13 +373,13 @@ mod tests {
             new(&IdentityRecord { incarnation, ..record(id) })
         };
         let (mut one, mut three) = (again(1), again(3));
-        one.answered(&three.hello(1), 1).expect("made again as well");
-        three.answered(&one.hello(3), 1).expect("made again as well");
+        one.on_hello_reply(&three.hello(1), 1).expect("made again as well");
+        three.on_hello_reply(&one.hello(3), 1).expect("made again as well");
         // Node 2 still dials them with its own hello, but rejects theirs.
-        one.greet(&two.hello(1), 1).expect("a founder");
-        three.greet(&two.hello(3), 1).expect("a founder");
-        assert_eq!(two.greet(&one.hello(2), 1), Err(Refusal::Incarnation(1)));
-        assert_eq!(two.greet(&three.hello(2), 1), Err(Refusal::Incarnation(3)));
+        one.on_hello(&two.hello(1), 1).expect("a founder");
+        three.on_hello(&two.hello(3), 1).expect("a founder");
+        assert_eq!(two.on_hello(&one.hello(2), 1), Err(Refusal::Incarnation(1)));
+        assert_eq!(two.on_hello(&three.hello(2), 1), Err(Refusal::Incarnation(3)));
         assert_eq!((one.missing(), one.pins()), (vec![2], None), "two of three could elect each other");
         assert_eq!((three.missing(), three.pins()), (vec![2], None));
     }
@@ -388,11 +388,11 @@ mod tests {
     fn a_founder_that_goes_on_speaking_has_taken_our_answer() {
         let mut one = new(&record(1));
         let again = IdentityRecord { incarnation: Uuid::from_u128(222), ..record(2) };
-        one.greet(&new(&record(2)).hello(1), 1).expect("a founder");
-        one.greet(&new(&again).hello(1), 1).expect("made again: the newest counts");
-        one.taken(2, record(2).incarnation);
+        one.on_hello(&new(&record(2)).hello(1), 1).expect("a founder");
+        one.on_hello(&new(&again).hello(1), 1).expect("made again: the newest counts");
+        one.on_accepted(2, record(2).incarnation);
         assert_eq!(one.missing(), vec![2, 3], "what its former self took is nothing");
-        one.taken(2, again.incarnation);
+        one.on_accepted(2, again.incarnation);
         assert_eq!(one.missing(), vec![3]);
     }
 
@@ -410,12 +410,12 @@ mod tests {
     #[test]
     fn who_takes_our_hello_does_not_disown_us_any_more() {
         let mut one = new(&record(1));
-        assert!(!one.disowned_by(2));
+        assert!(!one.rejected_by(2));
         assert_eq!(one.refused_by(), vec![2]);
         let again = IdentityRecord { incarnation: Uuid::from_u128(222), ..record(2) };
-        one.answered(&new(&again).hello(1), 1).expect("made again as well");
+        one.on_hello_reply(&new(&again).hello(1), 1).expect("made again as well");
         assert!(one.refused_by().is_empty());
-        assert!(!one.disowned_by(3), "one of two");
+        assert!(!one.rejected_by(3), "one of two");
     }
 
     #[test]
@@ -427,13 +427,13 @@ mod tests {
             change(&mut h);
             h
         };
-        assert!(matches!(one.greet(&with(|h| h.cluster = Uuid::nil()), 1), Err(Refusal::Cluster(_))));
-        assert_eq!(one.greet(&with(|h| h.node = 9), 1), Err(Refusal::UnknownNode(9)));
-        assert_eq!(one.greet(&with(|h| h.node = 1), 1), Err(Refusal::UnknownNode(1)));
-        assert_eq!(one.greet(&with(|h| h.to = 3), 1), Err(Refusal::NotMe(3)));
-        assert_eq!(one.greet(&with(|h| h.members_hash = [0; 32]), 1), Err(Refusal::Members));
+        assert!(matches!(one.on_hello(&with(|h| h.cluster = Uuid::nil()), 1), Err(Refusal::Cluster(_))));
+        assert_eq!(one.on_hello(&with(|h| h.node = 9), 1), Err(Refusal::UnknownNode(9)));
+        assert_eq!(one.on_hello(&with(|h| h.node = 1), 1), Err(Refusal::UnknownNode(1)));
+        assert_eq!(one.on_hello(&with(|h| h.to = 3), 1), Err(Refusal::NotMe(3)));
+        assert_eq!(one.on_hello(&with(|h| h.members_hash = [0; 32]), 1), Err(Refusal::Members));
         assert_eq!(
-            one.greet(&with(|h| h.protocol = 2), 1),
+            one.on_hello(&with(|h| h.protocol = 2), 1),
             Err(Refusal::Protocol { theirs: 2, ours: PROTOCOL })
         );
         assert!(one.admitted().is_empty() && one.level(2).is_none(), "a refused hello teaches nothing");
@@ -443,12 +443,12 @@ mod tests {
     fn who_cannot_read_the_log_is_refused_and_counts_as_not_heard() {
         let mut one = new(&record(1));
         let hello = |id, feature_level| Hello { feature_level, ..new(&record(id)).hello(1) };
-        assert_eq!(one.greet(&hello(2, 1), 2), Err(Refusal::Level { theirs: 1, needed: 2 }));
+        assert_eq!(one.on_hello(&hello(2, 1), 2), Err(Refusal::Level { theirs: 1, needed: 2 }));
         assert!(one.admitted().is_empty() && one.level(2).is_none(), "a refused hello teaches nothing");
-        one.answered(&hello(2, 1), 1).expect("level 1 is all it takes");
+        one.on_hello_reply(&hello(2, 1), 1).expect("level 1 is all it takes");
         assert_eq!(one.below(2), vec![(2, Some(1)), (3, None)]);
-        one.greet(&hello(2, 2), 1).expect("a newer binary");
-        one.greet(&hello(3, level::known() + 1), 1).expect("a newer binary still");
+        one.on_hello(&hello(2, 2), 1).expect("a newer binary");
+        one.on_hello(&hello(3, level::known() + 1), 1).expect("a newer binary still");
         assert_eq!(one.below(2), vec![]);
         assert_eq!(one.below(level::known() + 1), vec![(1, Some(level::known())), (2, Some(2))]);
     }
@@ -458,10 +458,10 @@ mod tests {
         let mut again = record(3);
         again.incarnation = Uuid::from_u128(333);
         let mut members = new(&again);
-        assert!(!members.disowned_by(1));
-        assert!(!members.disowned_by(1), "the same member counts once");
-        assert!(!members.disowned_by(9) && !members.disowned_by(3), "only other members count");
-        assert!(members.disowned_by(2));
+        assert!(!members.rejected_by(1));
+        assert!(!members.rejected_by(1), "the same member counts once");
+        assert!(!members.rejected_by(9) && !members.rejected_by(3), "only other members count");
+        assert!(members.rejected_by(2));
     }
 
     #[test]
@@ -473,13 +473,13 @@ mod tests {
         joiner.later.joined = true;
         let mut seven = new(&joiner);
         assert!(seven.pinned() && seven.missing() == vec![1, 2, 3], "who joins waits for nobody");
-        assert_eq!(one.greet(&seven.hello(1), 2), Ok(true), "news: to be pinned");
-        assert_eq!(one.greet(&seven.hello(1), 2), Ok(false));
+        assert_eq!(one.on_hello(&seven.hello(1), 2), Ok(true), "news: to be pinned");
+        assert_eq!(one.on_hello(&seven.hello(1), 2), Ok(false));
         assert_eq!(one.later_pins(), vec![(7, Uuid::from_u128(107))]);
-        seven.greet(&one.hello(7), 2).expect("a founder");
+        seven.on_hello(&one.hello(7), 2).expect("a founder");
         joiner.incarnation = Uuid::from_u128(777);
         assert_eq!(
-            one.greet(&new(&joiner).hello(1), 2),
+            one.on_hello(&new(&joiner).hello(1), 2),
             Err(Refusal::Incarnation(7)),
             "its id died with its data"
         );
@@ -487,7 +487,7 @@ mod tests {
         let mut table = initial(&founder);
         table.removed = vec![7];
         one.set_table(Arc::new(table));
-        assert_eq!(one.greet(&seven.hello(1), 2), Err(Refusal::Removed(7)));
+        assert_eq!(one.on_hello(&seven.hello(1), 2), Err(Refusal::Removed(7)));
         assert!(!one.admitted().contains(&7) && one.later_pins().is_empty());
     }
 
@@ -498,11 +498,11 @@ mod tests {
         let mut seven = new(&joiner);
         let mut hello = new(&record(1)).hello(7);
         (hello.node, hello.address) = (5, "node5.test:7401".into());
-        assert_eq!(seven.greet(&hello, 1), Ok(true), "all founders may be gone");
+        assert_eq!(seven.on_hello(&hello, 1), Ok(true), "all founders may be gone");
         let mut one = new(&record(1));
         one.set_pinned();
         assert_eq!(
-            one.greet(&new(&joiner).hello(1), 1),
+            one.on_hello(&new(&joiner).hello(1), 1),
             Ok(true),
             "it may lead, and send what raises the level"
         );
@@ -515,16 +515,16 @@ mod tests {
         let mut seven = new(&joiner);
         let mut wiped = record(2);
         wiped.incarnation = Uuid::from_u128(222);
-        seven.greet(&new(&wiped).hello(7), 1).expect("it knows nobody yet");
+        seven.on_hello(&new(&wiped).hello(7), 1).expect("it knows nobody yet");
         let mut table = initial(&record(1));
         for member in &mut table.current {
             member.incarnation = Some(Uuid::from_u128(100 + u128::from(member.node_id)));
         }
         seven.set_table(Arc::new(table));
         assert_eq!(*seven.barred(), BTreeSet::from([2]));
-        assert_eq!(seven.greet(&new(&wiped).hello(7), 2), Err(Refusal::Incarnation(2)));
+        assert_eq!(seven.on_hello(&new(&wiped).hello(7), 2), Err(Refusal::Incarnation(2)));
         assert_eq!(*seven.barred(), BTreeSet::from([2]), "refused is not admitted");
-        seven.greet(&new(&record(2)).hello(7), 2).expect("the data that were lost, brought back");
+        seven.on_hello(&new(&record(2)).hello(7), 2).expect("the data that were lost, brought back");
         assert!(seven.barred().is_empty());
     }
 
@@ -535,38 +535,39 @@ mod tests {
         let mut seven = new(&again);
         let mut hello = new(&record(1)).hello(7);
         (hello.node, hello.address) = (5, "node5.test:7401".into());
-        seven.greet(&hello, 1).expect("it knows nobody yet");
-        assert!(!seven.disowned_by(5), "one of four that it connects to");
-        assert!(!seven.disowned_by(9), "it connects to no such node");
-        assert!(!seven.disowned_by(2) && seven.disowned_by(1));
+        seven.on_hello(&hello, 1).expect("it knows nobody yet");
+        assert!(!seven.rejected_by(5), "one of four that it connects to");
+        assert!(!seven.rejected_by(9), "it connects to no such node");
+        assert!(!seven.rejected_by(2) && seven.rejected_by(1));
         // With a single founder, that founder's rejection is enough.
         again.members.truncate(1);
-        assert!(new(&again).disowned_by(1));
+        assert!(new(&again).rejected_by(1));
     }
 
     #[test]
     fn members_at_new_addresses_find_each_other_if_one_of_them_was_told() {
-        let moved = |id: u64| format!("new{id}.test:7401");
-        let told = Moved { since: (3, 90), addresses: (1..=3).map(|id| (id, moved(id))).collect() };
+        let overrides = |id: u64| format!("new{id}.test:7401");
+        let with_overrides =
+            AddressOverrides { since: (3, 90), addresses: (1..=3).map(|id| (id, overrides(id))).collect() };
         let pins: Vec<_> = (1..=3).map(|id| (id, Uuid::from_u128(100 + u128::from(id)))).collect();
         let member = |id| new(&IdentityRecord { pins: pins.clone(), ..record(id) });
-        let mut one = member(1).told(told.clone());
+        let mut one = member(1).with_overrides(with_overrides.clone());
         assert_eq!(one.dial()[&2], ["new2.test:7401", "node2.test:7401"]);
         let mut two = member(2);
         assert_eq!(two.dial()[&1], ["node1.test:7401"]);
-        assert_eq!(two.greet(&one.hello(2), 1), Ok(true), "news: another address");
+        assert_eq!(two.on_hello(&one.hello(2), 1), Ok(true), "news: another address");
         assert_eq!(two.dial()[&1], ["node1.test:7401", "new1.test:7401"]);
-        assert_eq!(one.greet(&two.hello(1), 1), Ok(false), "it says what the table says");
+        assert_eq!(one.on_hello(&two.hello(1), 1), Ok(false), "it says what the table says");
 
         // A leader commits the new addresses, so none are pending. A later change overrides the addresses
         // given earlier.
-        let change = MemberChange::Move { addresses: one.to_move(), term: 4 };
+        let change = MemberChange::Move { addresses: one.new_addresses(), term: 4 };
         let table = one.table().with(&change, 91).expect("members");
         one.set_table(Arc::new(table.clone()));
-        assert!(one.to_move().is_empty());
+        assert!(one.new_addresses().is_empty());
         let back = MemberChange::Move { addresses: [(2, "node2.test:7401".into())].into(), term: 4 };
         one.set_table(Arc::new(table.with(&back, 95).expect("a member")));
-        assert!(one.to_move().is_empty() && one.dial()[&2] == ["node2.test:7401"]);
+        assert!(one.new_addresses().is_empty() && one.dial()[&2] == ["node2.test:7401"]);
         two.set_table(Arc::new(table));
         assert_eq!(two.dial()[&1], ["new1.test:7401"]);
     }
@@ -578,7 +579,7 @@ mod tests {
         let mut seven = new(&joiner);
         let mut hello = new(&record(1)).hello(7);
         (hello.node, hello.address) = (5, "node5.test:7401".into());
-        assert_eq!(seven.greet(&hello, 2), Ok(true));
+        assert_eq!(seven.on_hello(&hello, 2), Ok(true));
         assert_eq!(seven.dial()[&5], ["node5.test:7401"]);
         assert_eq!(seven.dial().len(), 4, "and the founders");
     }

@@ -20,7 +20,7 @@ use std::collections::VecDeque;
 #[derive(Debug)]
 struct Round {
     context: [u8; 24],
-    asked_at_ms: u64,
+    sent_at_ms: u64,
     requests: Vec<ReadRequest>,
 }
 
@@ -81,20 +81,20 @@ impl Driver {
     }
 
     /// Starts a ReadIndex round for the waiting requests, if raft can serve one now.
-    pub(super) fn ask_reads(&mut self, fx: &mut Effects) {
+    pub(super) fn start_read_round(&mut self, fx: &mut Effects) {
         if self.reads.waiting.is_empty() || self.reads.rounds.len() >= READ_ROUNDS_MAX {
             return;
         }
-        let heard = match self.leading {
+        let can_serve = match self.leading {
             Some(_) => self.node.raft.commit_to_current_term(),
             None => self.leader().is_some(),
         };
-        if !heard {
+        if !can_serve {
             return;
         }
         let context = self.reads.context();
         let requests = std::mem::take(&mut self.reads.waiting);
-        self.reads.rounds.push_back(Round { context, asked_at_ms: self.now_ms, requests });
+        self.reads.rounds.push_back(Round { context, sent_at_ms: self.now_ms, requests });
         self.node.read_index(context.to_vec());
         self.after_raft(fx);
     }
@@ -112,8 +112,8 @@ impl Driver {
         let now = self.now_ms;
         let late = self.reads.take_if(|r| r.deadline_ms <= now);
         fx.reads_failed.extend(late.into_iter().map(|r| (r, ReadError::TimedOut)));
-        let patience = self.read_round_ms();
-        while let Some(round) = self.reads.rounds.pop_front_if(|r| now >= r.asked_at_ms + patience) {
+        let timeout = self.read_round_ms();
+        while let Some(round) = self.reads.rounds.pop_front_if(|r| now >= r.sent_at_ms + timeout) {
             self.reads.waiting.extend(round.requests);
         }
     }

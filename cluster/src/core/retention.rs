@@ -16,7 +16,7 @@ pub struct Retention {
 
 /// The log positions from which the truncation point is computed.
 #[derive(Debug, Clone, Copy)]
-pub struct Facts<'a> {
+pub struct LogPositions<'a> {
     pub first_index: u64,
     pub last_index: u64,
     pub applied: u64,
@@ -32,17 +32,17 @@ pub struct Facts<'a> {
 pub const STEP_MIN: u64 = 1_024;
 
 /// Returns the index through which the log may be truncated, or 0 if nothing may be.
-pub fn cut_through(kept: Retention, facts: Facts<'_>) -> u64 {
+pub fn truncate_through(retention: Retention, positions: LogPositions<'_>) -> u64 {
     if mutants::is(Mutant::CutLogTooFar) {
-        return facts.last_index;
+        return positions.last_index;
     }
-    let wanted = facts.others.iter().copied().min().unwrap_or(u64::MAX);
-    let room = kept.bytes_max / facts.entry_bytes.max(1);
-    let too_long = facts.last_index.saturating_sub(room);
+    let wanted = positions.others.iter().copied().min().unwrap_or(u64::MAX);
+    let room = retention.bytes_max / positions.entry_bytes.max(1);
+    let too_long = positions.last_index.saturating_sub(room);
     let through = wanted.max(too_long);
-    let own = facts.applied.saturating_sub(kept.tail);
-    let through = through.min(own).min(facts.pinned.unwrap_or(u64::MAX));
-    if through >= facts.first_index { through } else { 0 }
+    let own = positions.applied.saturating_sub(retention.tail);
+    let through = through.min(own).min(positions.pinned.unwrap_or(u64::MAX));
+    if through >= positions.first_index { through } else { 0 }
 }
 
 /// A decaying average of the size of appended entries.
@@ -54,14 +54,14 @@ pub struct EntryBytes {
 
 impl EntryBytes {
     /// The number of entries after which the weight of older ones halves.
-    const MEMORY: u64 = 65_536;
+    const HALF_LIFE: u64 = 65_536;
     /// The storage overhead of an entry, in bytes.
     const OVERHEAD: u64 = 48;
 
-    pub fn note(&mut self, entries: u64, bytes: u64) {
+    pub fn record(&mut self, entries: u64, bytes: u64) {
         self.entries += entries;
         self.bytes += bytes;
-        if self.entries > 2 * Self::MEMORY {
+        if self.entries > 2 * Self::HALF_LIFE {
             (self.entries, self.bytes) = (self.entries / 2, self.bytes / 2);
         }
     }
@@ -75,44 +75,59 @@ impl EntryBytes {
 mod tests {
     use super::*;
 
-    const KEPT: Retention = Retention { tail: 100, bytes_max: 1_000_000 };
+    const RETENTION: Retention = Retention { tail: 100, bytes_max: 1_000_000 };
 
-    fn facts(others: &[u64]) -> Facts<'_> {
-        Facts { first_index: 1, last_index: 5_000, applied: 4_900, others, pinned: None, entry_bytes: 1_000 }
+    fn positions(others: &[u64]) -> LogPositions<'_> {
+        LogPositions {
+            first_index: 1,
+            last_index: 5_000,
+            applied: 4_900,
+            others,
+            pinned: None,
+            entry_bytes: 1_000,
+        }
     }
 
     #[test]
     fn keeps_for_who_was_heard_up_to_the_bytes() {
-        assert_eq!(cut_through(KEPT, facts(&[4_500, 4_700])), 4_500);
-        assert_eq!(cut_through(KEPT, facts(&[10, 4_700])), 4_000, "no more than the bytes");
-        assert_eq!(cut_through(KEPT, facts(&[])), 4_800, "nobody to keep it for: the tail stays");
-        assert_eq!(cut_through(KEPT, facts(&[9_000])), 4_800, "never what is not applied here, nor the tail");
+        assert_eq!(truncate_through(RETENTION, positions(&[4_500, 4_700])), 4_500);
+        assert_eq!(truncate_through(RETENTION, positions(&[10, 4_700])), 4_000, "no more than the bytes");
+        assert_eq!(
+            truncate_through(RETENTION, positions(&[])),
+            4_800,
+            "nobody to keep it for: the tail stays"
+        );
+        assert_eq!(
+            truncate_through(RETENTION, positions(&[9_000])),
+            4_800,
+            "never what is not applied here, nor the tail"
+        );
     }
 
     #[test]
     fn a_copy_on_its_way_pins_what_is_behind_it() {
-        let pinned = Facts { pinned: Some(4_200), ..facts(&[4_700]) };
-        assert_eq!(cut_through(KEPT, pinned), 4_200);
-        let beyond_the_bytes = Facts { pinned: Some(300), ..facts(&[10]) };
-        assert_eq!(cut_through(KEPT, beyond_the_bytes), 300);
+        let pinned = LogPositions { pinned: Some(4_200), ..positions(&[4_700]) };
+        assert_eq!(truncate_through(RETENTION, pinned), 4_200);
+        let beyond_the_bytes = LogPositions { pinned: Some(300), ..positions(&[10]) };
+        assert_eq!(truncate_through(RETENTION, beyond_the_bytes), 300);
     }
 
     #[test]
     fn cuts_nothing_twice_and_nothing_of_a_short_log() {
-        let cut = Facts { first_index: 4_501, ..facts(&[4_500]) };
-        assert_eq!(cut_through(KEPT, cut), 0);
-        let short = Facts { last_index: 80, applied: 80, ..facts(&[80]) };
-        assert_eq!(cut_through(KEPT, short), 0);
+        let cut = LogPositions { first_index: 4_501, ..positions(&[4_500]) };
+        assert_eq!(truncate_through(RETENTION, cut), 0);
+        let short = LogPositions { last_index: 80, applied: 80, ..positions(&[80]) };
+        assert_eq!(truncate_through(RETENTION, short), 0);
     }
 
     #[test]
     fn the_mean_follows_what_is_appended() {
         let mut mean = EntryBytes::default();
         assert_eq!(mean.mean(), 48);
-        mean.note(10, 10_000);
+        mean.record(10, 10_000);
         assert_eq!(mean.mean(), 1_048);
         for _ in 0..1_000 {
-            mean.note(1_000, 100_000);
+            mean.record(1_000, 100_000);
         }
         assert_eq!(mean.mean(), 148);
     }

@@ -15,7 +15,7 @@
 use super::{driver::Driver, event::Effects};
 use crate::{
     api::NodeId,
-    settings::{COPY_FAILURES_MAX, COPY_KEPT_MS},
+    settings::{SNAPSHOT_FAILURES_MAX, SNAPSHOT_RETENTION_MS},
 };
 use parking_lot::Mutex;
 use raft::{
@@ -26,7 +26,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 /// The raft metadata of a snapshot.
 #[derive(Debug, Clone, PartialEq)]
-pub struct CopyFacts {
+pub struct SnapshotInfo {
     pub index: u64,
     pub term: u64,
     pub conf_state: ConfState,
@@ -34,7 +34,7 @@ pub struct CopyFacts {
 
 #[derive(Debug, Default)]
 struct Inner {
-    ready: Option<CopyFacts>,
+    ready: Option<SnapshotInfo>,
     /// The members for which raft has found no usable snapshot since the last poll.
     wanted: BTreeSet<NodeId>,
     sending: Option<NodeId>,
@@ -42,24 +42,24 @@ struct Inner {
 
 /// Serves raft's requests for a snapshot. The log adapter and the driver share it on one thread.
 #[derive(Debug, Clone, Default)]
-pub struct Copies(Arc<Mutex<Inner>>);
+pub struct SnapshotSource(Arc<Mutex<Inner>>);
 
-impl Copies {
+impl SnapshotSource {
     pub(super) fn snapshot(&self, first_index: u64, at_least: u64, to: NodeId) -> raft::Result<Snapshot> {
         let mut inner = self.0.lock();
         let inner = &mut *inner;
-        let fits = |copy: &&CopyFacts| {
-            let known = &copy.conf_state;
-            copy.index >= at_least
-                && copy.index + 1 >= first_index
+        let fits = |snapshot: &&SnapshotInfo| {
+            let known = &snapshot.conf_state;
+            snapshot.index >= at_least
+                && snapshot.index + 1 >= first_index
                 && (known.voters.contains(&to) || known.learners.contains(&to))
         };
-        if let Some(copy) = inner.ready.as_ref().filter(fits) {
+        if let Some(snapshot) = inner.ready.as_ref().filter(fits) {
             if inner.sending.is_none() {
                 inner.sending = Some(to);
                 let mut metadata = SnapshotMetadata::default();
-                (metadata.index, metadata.term) = (copy.index, copy.term);
-                metadata.conf_state = Some(copy.conf_state.clone());
+                (metadata.index, metadata.term) = (snapshot.index, snapshot.term);
+                metadata.conf_state = Some(snapshot.conf_state.clone());
                 return Ok(Snapshot { metadata: Some(metadata), ..Snapshot::default() });
             }
         } else {
@@ -72,11 +72,11 @@ impl Copies {
 
 /// The driver's snapshot state.
 #[derive(Debug, Default)]
-pub struct Copying {
-    pub(super) copies: Copies,
+pub struct SnapshotState {
+    pub(super) source: SnapshotSource,
     /// True while a snapshot is being taken.
     taking: bool,
-    /// No snapshot is taken before this time, and an unused one is dropped [`COPY_KEPT_MS`] after it.
+    /// No snapshot is taken before this time, and an unused one is dropped [`SNAPSHOT_RETENTION_MS`] after it.
     since_ms: u64,
     /// The number of consecutive failed transfers of the current snapshot.
     failures: u32,
@@ -86,60 +86,63 @@ pub struct Copying {
     installed: u64,
 }
 
-impl Copying {
-    pub(super) fn new(copies: Copies) -> Self {
-        Self { copies, ..Self::default() }
+impl SnapshotState {
+    pub(super) fn new(source: SnapshotSource) -> Self {
+        Self { source, ..Self::default() }
     }
 }
 
 impl Driver {
     /// Runs at the end of a turn: extracts raft's snapshot messages, requests a snapshot if one is needed,
     /// and drops an unused one.
-    pub(super) fn look_at_copies(&mut self, fx: &mut Effects) {
+    pub(super) fn poll_snapshots(&mut self, fx: &mut Effects) {
         if fx.messages.iter().any(|m| m.get_msg_type() == MessageType::MsgSnapshot) {
-            let (copies, others) = std::mem::take(&mut fx.messages)
+            let (source, others) = std::mem::take(&mut fx.messages)
                 .into_iter()
                 .partition(|m| m.get_msg_type() == MessageType::MsgSnapshot);
-            (fx.send_copies, fx.messages) = (copies, others);
+            (fx.send_snapshots, fx.messages) = (source, others);
         }
-        let mut inner = self.copying.copies.0.lock();
+        let mut inner = self.snapshots.source.0.lock();
         let wanted = !std::mem::take(&mut inner.wanted).is_empty();
         // Replace a snapshot that does not suit the requesting member, once it is no longer being sent.
-        let free = !self.copying.taking && inner.sending.is_none();
-        if wanted && free && self.leading.is_some() && self.now_ms >= self.copying.since_ms {
+        let free = !self.snapshots.taking && inner.sending.is_none();
+        if wanted && free && self.leading.is_some() && self.now_ms >= self.snapshots.since_ms {
             inner.ready = None;
-            self.copying.taking = true;
-            fx.take_copy = true;
-        } else if free && inner.ready.is_some() && self.now_ms >= self.copying.since_ms + COPY_KEPT_MS {
+            self.snapshots.taking = true;
+            fx.take_snapshot = true;
+        } else if free
+            && inner.ready.is_some()
+            && self.now_ms >= self.snapshots.since_ms + SNAPSHOT_RETENTION_MS
+        {
             inner.ready = None;
-            fx.drop_copy = true;
+            fx.drop_snapshot = true;
         }
     }
 
     /// Records the result of taking a snapshot. `None` means failure.
-    pub(super) fn copied(&mut self, copy: Option<CopyFacts>) {
-        self.copying.taking = false;
-        self.copying.failures = 0;
+    pub(super) fn on_snapshot_taken(&mut self, snapshot: Option<SnapshotInfo>) {
+        self.snapshots.taking = false;
+        self.snapshots.failures = 0;
         // Back off after a failure.
-        self.copying.since_ms = self.now_ms + if copy.is_none() { COPY_KEPT_MS } else { 0 };
-        self.copying.copies.0.lock().ready = copy;
+        self.snapshots.since_ms = self.now_ms + if snapshot.is_none() { SNAPSHOT_RETENTION_MS } else { 0 };
+        self.snapshots.source.0.lock().ready = snapshot;
     }
 
     /// Reports the end of a snapshot transfer to raft.
-    pub(super) fn sent(&mut self, to: NodeId, installed: bool, fx: &mut Effects) {
+    pub(super) fn on_snapshot_sent(&mut self, to: NodeId, installed: bool, fx: &mut Effects) {
         {
-            let mut inner = self.copying.copies.0.lock();
+            let mut inner = self.snapshots.source.0.lock();
             if inner.sending == Some(to) {
                 inner.sending = None;
             }
         }
-        self.copying.since_ms = self.now_ms;
-        self.copying.failures = if installed { 0 } else { self.copying.failures + 1 };
-        if self.copying.failures >= COPY_FAILURES_MAX {
+        self.snapshots.since_ms = self.now_ms;
+        self.snapshots.failures = if installed { 0 } else { self.snapshots.failures + 1 };
+        if self.snapshots.failures >= SNAPSHOT_FAILURES_MAX {
             // The snapshot itself may be bad, in which case no transfer would ever succeed. Take a new one on
             // the next request.
-            self.copying.failures = 0;
-            fx.drop_copy |= self.copying.copies.0.lock().ready.take().is_some();
+            self.snapshots.failures = 0;
+            fx.drop_snapshot |= self.snapshots.source.0.lock().ready.take().is_some();
         }
         let status = if installed { SnapshotStatus::Finish } else { SnapshotStatus::Failure };
         self.node.report_snapshot(to, status);
@@ -147,18 +150,24 @@ impl Driver {
     }
 
     /// Offers a fully received snapshot to raft, and discards it if raft does not need it.
-    pub(super) fn received(&mut self, from: NodeId, message: Message, copy: u64, fx: &mut Effects) {
-        if !self.is_honest(from, &message) || self.copying.incoming.is_some() {
+    pub(super) fn on_snapshot_received(
+        &mut self,
+        from: NodeId,
+        message: Message,
+        snapshot: u64,
+        fx: &mut Effects,
+    ) {
+        if !self.is_valid_offer(from, &message) || self.snapshots.incoming.is_some() {
             fx.refused += 1;
-            fx.discard.push(copy);
+            fx.discard.push(snapshot);
             return;
         }
         // An error only means that the message was dropped.
         let _ = self.node.step(message);
         if self.node.raft.raft_log.unstable_snapshot().is_some() {
-            self.copying.incoming = Some(copy);
+            self.snapshots.incoming = Some(snapshot);
         } else {
-            fx.discard.push(copy);
+            fx.discard.push(snapshot);
         }
         self.after_raft(fx);
     }
@@ -166,21 +175,21 @@ impl Driver {
     /// Handles an offered snapshot that is not ahead of the applied state. Raft responds with this node's
     /// position, and the sender continues from there. Otherwise the sender would offer the same snapshot
     /// forever if the report of its installation was lost, for example in a crash.
-    pub(super) fn not_needed(&mut self, from: NodeId, message: Message, fx: &mut Effects) {
+    pub(super) fn on_snapshot_not_needed(&mut self, from: NodeId, message: Message, fx: &mut Effects) {
         let index = message.get_snapshot().get_metadata().index;
-        if !self.is_honest(from, &message) || index > self.applied() {
+        if !self.is_valid_offer(from, &message) || index > self.applied() {
             fx.refused += 1;
             return;
         }
         let _ = self.node.step(message);
         debug_assert!(
-            self.copying.incoming.is_some() || self.node.raft.raft_log.unstable_snapshot().is_none(),
+            self.snapshots.incoming.is_some() || self.node.raft.raft_log.unstable_snapshot().is_none(),
             "raft takes no copy of what it has committed"
         );
         self.after_raft(fx);
     }
 
-    fn is_honest(&self, from: NodeId, message: &Message) -> bool {
+    fn is_valid_offer(&self, from: NodeId, message: &Message) -> bool {
         message.from == from
             && message.to == self.id
             && self.admits(from)
@@ -192,24 +201,24 @@ impl Driver {
 
     /// Records that the snapshot at `index` is now this node's database.
     pub(super) fn installed(&mut self, index: u64) {
-        self.copying.installed = index;
+        self.snapshots.installed = index;
     }
 
     /// Returns true if the entry at `index` arrived in a snapshot rather than being applied here.
     pub(super) fn applied_by_snapshot(&self, index: u64) -> bool {
-        index <= self.copying.installed
+        index <= self.snapshots.installed
     }
 
     /// Returns the index after which the log is needed by a snapshot that is retained or being taken, if
     /// there is one.
     pub fn pinned_from(&self) -> Option<u64> {
-        let ready = self.copying.copies.0.lock().ready.as_ref().map(|copy| copy.index);
+        let ready = self.snapshots.source.0.lock().ready.as_ref().map(|snapshot| snapshot.index);
         // A snapshot being taken will be at or after the current applied index.
-        ready.or(self.copying.taking.then_some(self.applied()))
+        ready.or(self.snapshots.taking.then_some(self.applied()))
     }
 
-    pub(super) fn close_copies(&mut self, fx: &mut Effects) {
-        fx.discard.extend(self.copying.incoming.take());
-        fx.drop_copy |= self.copying.copies.0.lock().ready.take().is_some();
+    pub(super) fn close_snapshots(&mut self, fx: &mut Effects) {
+        fx.discard.extend(self.snapshots.incoming.take());
+        fx.drop_snapshot |= self.snapshots.source.0.lock().ready.take().is_some();
     }
 }

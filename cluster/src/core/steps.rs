@@ -2,11 +2,11 @@
 //! [`super::turn`] defines the order of the raft thread's steps.
 
 use super::{
-    change::{self, Reaching},
+    change::{self, ConfigEntry},
     event::{Effects, Event, Persist},
     mailbox::Pins,
     pins::Members,
-    snapshots::CopyFacts,
+    snapshots::SnapshotInfo,
     table::{Answers, Table},
 };
 use crate::{
@@ -36,12 +36,12 @@ pub const FOUNDING: &str = "sys/founding";
 /// Performs an append. It first updates the identity file (lowered synced watermark, term and vote) and then
 /// appends to the log with a sync. On return everything is durable. An error is fatal.
 pub fn persist(identity: &mut Identity, log: &LogStore, persist: Persist) -> Result<(), StorageError> {
-    vote(identity, &persist)?;
+    write_vote(identity, &persist)?;
     log.persist(persist.entries, persist.hard_state, true)
 }
 
 /// Performs the first half of [`persist`]: the update of the identity file.
-pub fn vote(identity: &mut Identity, persist: &Persist) -> Result<(), StorageError> {
+pub fn write_vote(identity: &mut Identity, persist: &Persist) -> Result<(), StorageError> {
     if persist.lower.is_none() && persist.vote().is_none() {
         return Ok(());
     }
@@ -50,14 +50,14 @@ pub fn vote(identity: &mut Identity, persist: &Persist) -> Result<(), StorageErr
             (r.synced_term, r.synced_index) = (term, index);
         }
         // The vote is also stored with the log. This mutant writes it to neither place.
-        if let Some(vote) = persist.vote().filter(|_| !mutants::is(Mutant::ForgetVote)) {
-            (r.term, r.vote) = (vote.term, vote.vote);
+        if let Some(write_vote) = persist.vote().filter(|_| !mutants::is(Mutant::ForgetVote)) {
+            (r.term, r.vote) = (write_vote.term, write_vote.vote);
         }
     })
 }
 
 /// Records the last synced log entry in the identity file.
-pub fn note_synced(identity: &mut Identity, (term, index): (u64, u64)) -> Result<(), StorageError> {
+pub fn record_synced(identity: &mut Identity, (term, index): (u64, u64)) -> Result<(), StorageError> {
     identity.update(|r| (r.synced_term, r.synced_index) = (term, index))
 }
 
@@ -80,7 +80,7 @@ pub fn register(table: &mut Table, fx: &mut Effects) -> Answers {
 
 /// Reads the entries of the next apply slice. The result is empty if apply has reached the watermark.
 pub fn next_slice(state: &StateStore, log: &LogStore, watermark: u64) -> Result<Vec<LogEntry>, StorageError> {
-    let next = state.mark().index + 1;
+    let next = state.position().index + 1;
     if watermark < next {
         return Ok(Vec::new());
     }
@@ -102,7 +102,7 @@ pub fn next_slice(state: &StateStore, log: &LogStore, watermark: u64) -> Result<
 
 /// A membership change that apply has reached. Raft must adopt it before the entry is applied.
 #[derive(Debug, Clone)]
-pub struct Reached {
+pub struct ReachedChange {
     pub index: u64,
     pub term: u64,
     pub raft: ConfChangeV2,
@@ -111,16 +111,16 @@ pub struct Reached {
     pub table: Arc<MemberTable>,
 }
 
-impl Reached {
+impl ReachedChange {
     pub fn event(&self) -> Event {
         let (change, table) = (self.raft.clone(), self.table.clone());
-        Event::Configuration(Box::new(Reaching { index: self.index, term: self.term, change, table }))
+        Event::Configuration(Box::new(ConfigEntry { index: self.index, term: self.term, change, table }))
     }
 }
 
 /// Decodes a configuration entry and computes its effect. Returns `None` if the member table refuses the
 /// change, which then happens on every node.
-pub fn reached(state: &StateStore, entry: &LogEntry) -> Result<Option<Reached>, StorageError> {
+pub fn decode_change(state: &StateStore, entry: &LogEntry) -> Result<Option<ReachedChange>, StorageError> {
     let corrupt = |detail| StorageError::Corrupt { what: "configuration entry", detail };
     let (raft, change) = change::decode(&entry.data).map_err(corrupt)?;
     let table = match state.members()?.with(&change, entry.index) {
@@ -130,20 +130,20 @@ pub fn reached(state: &StateStore, entry: &LogEntry) -> Result<Option<Reached>, 
             return Ok(None);
         }
     };
-    Ok(Some(Reached { index: entry.index, term: entry.term, raft, change, table }))
+    Ok(Some(ReachedChange { index: entry.index, term: entry.term, raft, change, table }))
 }
 
-/// Applies a configuration entry atomically with the resulting change. `led_to` is `None` if the entry
+/// Applies a configuration entry atomically with the resulting change. `result` is `None` if the entry
 /// changed nothing.
 pub fn apply_configuration(
     state: &mut StateStore,
     entry: &LogEntry,
     watermark: u64,
-    led_to: Option<(&MemberChange, Bytes)>,
+    result: Option<(&MemberChange, Bytes)>,
 ) -> Result<AppliedSlice, StorageError> {
-    let before = state.mark().conf_state.clone();
+    let before = state.position().conf_state.clone();
     let slice = state.apply(std::slice::from_ref(entry), watermark)?;
-    match led_to {
+    match result {
         Some((change, conf_state)) => state.set_configuration(conf_state, Some(change))?,
         None => state.set_configuration(before, None)?,
     }
@@ -159,37 +159,37 @@ pub fn install(
     state: &mut StateStore,
     persist: Persist,
 ) -> Result<Arc<MemberTable>, SnapshotError> {
-    let vote = persist.install.map_or((0, 0), |install| install.vote);
-    snapshot::install(candidate, identity, log, state, vote, level::known())?;
+    let write_vote = persist.install.map_or((0, 0), |install| install.vote);
+    snapshot::install(candidate, identity, log, state, write_vote, level::known())?;
     log.persist(persist.entries, persist.hard_state, true)?;
     Ok(Arc::new(state.members()?))
 }
 
 /// Decodes the manifest of a snapshot that `from` offers, and checks that the accompanying raft message
 /// matches it.
-pub fn offered(from: NodeId, manifest: &[u8], message: &Message) -> Result<Manifest, String> {
+pub fn check_offer(from: NodeId, manifest: &[u8], message: &Message) -> Result<Manifest, String> {
     let manifest = Manifest::decode(manifest).map_err(|e| e.to_string())?;
-    let said = message.get_snapshot().get_metadata();
-    if message.from != from || (said.index, said.term) != (manifest.index, manifest.term) {
+    let named = message.get_snapshot().get_metadata();
+    if message.from != from || (named.index, named.term) != (manifest.index, manifest.term) {
         return Err("raft's message and the manifest differ".into());
     }
-    let facts = copy_facts(&manifest).map_err(|e| e.to_string())?;
-    if said.get_conf_state() != &facts.conf_state {
+    let facts = snapshot_info(&manifest).map_err(|e| e.to_string())?;
+    if named.get_conf_state() != &facts.conf_state {
         return Err("raft's message and the manifest name different configurations".into());
     }
     Ok(manifest)
 }
 
 /// Extracts the raft metadata from a snapshot's manifest.
-pub fn copy_facts(manifest: &Manifest) -> Result<CopyFacts, StorageError> {
+pub fn snapshot_info(manifest: &Manifest) -> Result<SnapshotInfo, StorageError> {
     let conf_state = ConfState::decode(&manifest.conf_state[..])
         .map_err(|e| StorageError::Corrupt { what: "copy", detail: format!("configuration state: {e}") })?;
-    Ok(CopyFacts { index: manifest.index, term: manifest.term, conf_state })
+    Ok(SnapshotInfo { index: manifest.index, term: manifest.term, conf_state })
 }
 
 /// Returns true if members compare their hash chains at the end of this slice.
-pub fn compares(state: &StateStore, slice: &AppliedSlice) -> bool {
-    state.mark().index.is_multiple_of(CHAIN_EVERY) || slice.marker.is_some()
+pub fn is_compare_point(state: &StateStore, slice: &AppliedSlice) -> bool {
+    state.position().index.is_multiple_of(CHAIN_EVERY) || slice.marker.is_some()
 }
 
 /// The cluster's founding commit, as applied on this node.
@@ -222,9 +222,9 @@ pub fn founded(
     if !here {
         return Ok(None);
     }
-    let Some((said_cluster, members)) = state.reader().view().founding()? else { return Ok(None) };
-    let said = members.iter().map(|m| (m.node_id, m.incarnation));
-    let agrees = said_cluster == cluster && pins.is_none_or(|pins| said.eq(pins.iter().copied()));
+    let Some((named_cluster, members)) = state.reader().view().founding()? else { return Ok(None) };
+    let named = members.iter().map(|m| (m.node_id, m.incarnation));
+    let agrees = named_cluster == cluster && pins.is_none_or(|pins| named.eq(pins.iter().copied()));
     Ok(Some(Founding { agrees, table: Arc::new(state.members()?) }))
 }
 
@@ -264,7 +264,7 @@ pub fn level_above(reader: &StateReader) -> Option<String> {
 
 /// The commit counters reserved for the leader's internal commits other than the founding one. The runtime's
 /// counters start after them.
-const OWN_COUNTERS: std::ops::Range<u64> = 1..1_024;
+const INTERNAL_COUNTERS: std::ops::Range<u64> = 1..1_024;
 
 /// Returns the feature level to which the leader should raise the cluster automatically, if any.
 /// `founded_here` means that this process saw the founding commit.
@@ -272,7 +272,7 @@ const OWN_COUNTERS: std::ops::Range<u64> = 1..1_024;
 /// A cluster below [`level::BASE`] has decided nothing yet, and is raised to that level, which every member
 /// supports. A new cluster is then raised to its release's level once every member is known to support it.
 /// Later raises are up to an operator, because they prevent a rollback to the previous release.
-pub fn own_level(reader: &StateReader, members: &Members, founded_here: bool) -> Option<u32> {
+pub fn auto_level(reader: &StateReader, members: &Members, founded_here: bool) -> Option<u32> {
     let (level, known) = (reader.level(), level::known());
     if level < level::BASE {
         return Some(level::BASE);
@@ -280,12 +280,12 @@ pub fn own_level(reader: &StateReader, members: &Members, founded_here: bool) ->
     (founded_here && level < known && members.below(known).is_empty()).then_some(known)
 }
 
-/// Builds the commit with which the leader raises the feature level. `asked` counts this process's attempts.
-pub fn level_commit(node: u64, term: u64, time_ms: i64, level: u32, asked: u64) -> Commit {
-    let counters = OWN_COUNTERS.end - OWN_COUNTERS.start;
+/// Builds the commit with which the leader raises the feature level. `attempt` counts this process's attempts.
+pub fn level_commit(node: u64, term: u64, time_ms: i64, level: u32, attempt: u64) -> Commit {
+    let counters = INTERNAL_COUNTERS.end - INTERNAL_COUNTERS.start;
     Commit {
         entity: EntityKey::parse("sys/level").expect("a constant in the right form"),
-        id: CommitId { term, counter: OWN_COUNTERS.start + asked % counters },
+        id: CommitId { term, counter: INTERNAL_COUNTERS.start + attempt % counters },
         system: Some(SystemOp::Level { level }),
         ..bare(node, term, time_ms)
     }

@@ -51,8 +51,8 @@ impl Driver {
             .voters()
             .filter(|id| *id != self.id)
             .filter_map(|id| progress.get(id).map(|p| (p.recent_active, p.matched, id)))
-            .filter(|(answers, _, id)| *answers || self.known.heard.contains(id))
-            .max_by_key(|(answers, matched, id)| (*answers, *matched, std::cmp::Reverse(*id)))
+            .filter(|(active, _, id)| *active || self.peer_info.reachable.contains(id))
+            .max_by_key(|(active, matched, id)| (*active, *matched, std::cmp::Reverse(*id)))
             .map(|(.., id)| id)
             .ok_or(TransferError::NoTarget)
     }

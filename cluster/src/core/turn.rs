@@ -9,11 +9,11 @@
 //! 4. Perform the append, pass its result to the driver and repeat step 3. The turn ends when there is
 //!    nothing to append.
 //!
-//! An append may be slow, so a turn pauses before each one, and the shell resumes it with [`Turns::go_on`].
+//! An append may be slow, so a turn pauses before each one, and the shell resumes it with [`TurnRunner::resume`].
 
 use super::{
-    change::{Configured, Known},
-    clock::Verdict,
+    change::{Configured, PeerInfo},
+    clock::ClockCheck,
     driver::Driver,
     event::{Answer, Effects, Event, Install, Persist, Quarantine},
     mailbox::Taken,
@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     api::{Lane, NodeId, NotApplied, ProposalOutcome, ReadError, RoleState, StampError},
-    status::{ChangeError, Changed, REMEDY_NEWER_PROGRAM, REMEDY_REBUILD, TransferError},
+    status::{ChangeError, MembersChanged, REMEDY_NEWER_PROGRAM, REMEDY_REBUILD, TransferError},
 };
 use okno_storage::{
     error::StorageError, identity::Identity, log::LogStore, members::Members as MemberTable,
@@ -48,13 +48,13 @@ pub trait Shell {
     /// Returns the timestamp for a commit made now; see [`super::clock::stamp`].
     fn stamp(&self, replicated_ms: i64) -> Result<i64, StampError>;
     /// Compares this node's clock with the members'. Called on every tick.
-    fn look_at_clocks(&mut self) -> Verdict;
+    fn check_clocks(&mut self) -> ClockCheck;
     /// Returns the current information about other nodes.
-    fn known(&self) -> Known;
-    /// See [`steps::own_level`].
-    fn own_level(&self) -> Option<u32>;
+    fn peer_info(&self) -> PeerInfo;
+    /// See [`steps::auto_level`].
+    fn auto_level(&self) -> Option<u32>;
     /// Returns the log retention limits and the positions for which the log is retained.
-    fn kept(&self) -> (Retention, Vec<u64>);
+    fn retention(&self) -> (Retention, Vec<u64>);
     /// Runs a storage operation. The implementation may put it under a watchdog, since the disk can hang.
     fn stores<T>(&mut self, work: impl FnOnce(&mut Identity, &LogStore) -> T) -> T;
     /// Performs an append with [`steps::persist`]. Returns true if the disk was slow.
@@ -87,10 +87,10 @@ pub enum Action {
     Members(Arc<MemberTable>),
     /// The new configuration, for which apply is waiting.
     Configured(Configured),
-    /// See [`Effects::take_copy`], [`Effects::send_copies`] and [`Effects::drop_copy`].
-    TakeCopy,
-    SendCopy(Message),
-    DropCopy,
+    /// See [`Effects::take_snapshot`], [`Effects::send_snapshots`] and [`Effects::drop_snapshot`].
+    TakeSnapshot,
+    SendSnapshot(Message),
+    DropSnapshot,
     Quarantine(Quarantine),
     /// Append this event to the mailbox.
     Push(Event),
@@ -105,7 +105,7 @@ pub enum Reply {
     LaneClosed(Lane, u64),
     /// The result of a transfer with its ticket. Ticket 0 means that the node started the transfer itself.
     Transfer(u64, Result<NodeId, TransferError>),
-    Change(u64, Result<Changed, ChangeError>),
+    Change(u64, Result<MembersChanged, ChangeError>),
     /// Raft does not need this received snapshot.
     Discard(u64),
 }
@@ -130,10 +130,10 @@ pub struct Append {
 }
 
 /// Runs the raft thread's turns. It holds the driver and the state carried between turns.
-pub struct Turns {
+pub struct TurnRunner {
     pub driver: Driver,
     /// The peer information last passed to the driver.
-    known: Known,
+    peer_info: PeerInfo,
     entry_bytes: EntryBytes,
     ticks: u64,
     handed_over_ms: Option<u64>,
@@ -141,11 +141,11 @@ pub struct Turns {
     slow: bool,
 }
 
-impl Turns {
+impl TurnRunner {
     pub fn new(driver: Driver) -> Self {
         Self {
             driver,
-            known: Known::default(),
+            peer_info: PeerInfo::default(),
             entry_bytes: EntryBytes::default(),
             ticks: 0,
             handed_over_ms: None,
@@ -155,7 +155,7 @@ impl Turns {
 
     /// Starts a turn and drains `taken`. `tick` is true if a raft tick is due. Returns the pending append, or
     /// `None` if the turn is complete. After an error or a panic the driver must not be used again; see
-    /// [`ended`].
+    /// [`quarantine_for`].
     pub fn begin<S: Shell>(
         &mut self,
         shell: &mut S,
@@ -183,20 +183,24 @@ impl Turns {
         // Validate a membership change against current information, not the last tick's: the level may just
         // have been raised.
         if events.iter().any(|event| matches!(event, Event::Change { .. }))
-            && let Some(news) = self.news(shell)
+            && let Some(peer_update) = self.peer_update(shell)
         {
-            events.insert(0, news);
+            events.insert(0, peer_update);
         }
         if tick {
             self.tick(shell, events, now_ms)?;
         }
         let fx = self.driver.on(events.drain(..), now_ms);
-        self.carry_out(shell, fx)
+        self.execute(shell, fx)
     }
 
     /// Resumes a turn: performs its append and the following effects. Returns the next append, or `None` if
     /// the turn is complete.
-    pub fn go_on<S: Shell>(&mut self, shell: &mut S, append: Append) -> Result<Option<Append>, StorageError> {
+    pub fn resume<S: Shell>(
+        &mut self,
+        shell: &mut S,
+        append: Append,
+    ) -> Result<Option<Append>, StorageError> {
         let Append { persist, found } = append;
         let sequence = persist.sequence;
         let installed = match persist.install {
@@ -207,7 +211,7 @@ impl Turns {
             },
             None => {
                 let bytes = persist.entries.iter().map(|e| e.data.len() as u64).sum();
-                self.entry_bytes.note(persist.entries.len() as u64, bytes);
+                self.entry_bytes.record(persist.entries.len() as u64, bytes);
                 self.slow |= shell.append(persist)?;
                 None
             }
@@ -215,7 +219,7 @@ impl Turns {
         let found = found.and_then(|term| founding(shell, term));
         let events = installed.into_iter().chain([Event::Persisted(sequence)]).chain(found);
         let fx = self.driver.on(events, shell.now_ms());
-        self.carry_out(shell, fx)
+        self.execute(shell, fx)
     }
 
     fn tick<S: Shell>(
@@ -225,9 +229,9 @@ impl Turns {
         now_ms: u64,
     ) -> Result<(), StorageError> {
         // The tick goes after the messages, so that they are processed before any timeout.
-        events.extend(self.news(shell));
+        events.extend(self.peer_update(shell));
         events.push(Event::Tick);
-        if shell.look_at_clocks().outlier() {
+        if shell.check_clocks().outlier() {
             events.extend(self.hand_over(now_ms, "this leader's clock is an outlier"));
         }
         self.ticks += 1;
@@ -235,22 +239,22 @@ impl Turns {
             events.extend(self.raise_level(shell));
         }
         shell.publish(&self.driver);
-        self.cut(shell)
+        self.truncate_log(shell)
     }
 
     /// Returns an event with the peer information if it has changed.
-    fn news<S: Shell>(&mut self, shell: &S) -> Option<Event> {
-        let known = shell.known();
-        (known != self.known).then(|| {
-            self.known = known.clone();
-            Event::Known(Box::new(known))
+    fn peer_update<S: Shell>(&mut self, shell: &S) -> Option<Event> {
+        let peer_info = shell.peer_info();
+        (peer_info != self.peer_info).then(|| {
+            self.peer_info = peer_info.clone();
+            Event::PeerInfo(Box::new(peer_info))
         })
     }
 
     /// Returns an event that transfers leadership, if this node leads and has not tried that recently.
     fn hand_over(&mut self, now_ms: u64, why: &str) -> Option<Event> {
-        let lately = |at| now_ms.saturating_sub(at) < HAND_OVER_EVERY_MS;
-        if !self.driver.role().leads() || self.handed_over_ms.is_some_and(lately) {
+        let is_recent = |at| now_ms.saturating_sub(at) < HAND_OVER_EVERY_MS;
+        if !self.driver.role().leads() || self.handed_over_ms.is_some_and(is_recent) {
             return None;
         }
         self.handed_over_ms = Some(now_ms);
@@ -258,26 +262,26 @@ impl Turns {
         Some(Event::Transfer { ticket: 0, to: None })
     }
 
-    /// Returns the commit that raises the feature level, if [`steps::own_level`] calls for one.
+    /// Returns the commit that raises the feature level, if [`steps::auto_level`] calls for one.
     fn raise_level<S: Shell>(&self, shell: &S) -> Option<Event> {
         let term = self.driver.role().leading_term()?;
-        let level = shell.own_level()?;
+        let level = shell.auto_level()?;
         let time_ms = shell.stamp(shell.replicated_ms()).ok()?;
         let commit =
             steps::level_commit(self.driver.id, term, time_ms, level, self.ticks / LEVEL_EVERY_TICKS);
         tracing::info!(level, "raising the feature level");
-        commit.encode().ok().map(|data| Event::Own { term, data })
+        commit.encode().ok().map(|data| Event::InternalCommit { term, data })
     }
 
     /// Truncates the log prefix that nobody needs, one bounded step at a time.
-    fn cut<S: Shell>(&self, shell: &mut S) -> Result<(), StorageError> {
+    fn truncate_log<S: Shell>(&self, shell: &mut S) -> Result<(), StorageError> {
         if self.driver.is_waiting() {
             return Ok(());
         }
-        let (kept, others) = shell.kept();
+        let (retention, others) = shell.retention();
         shell.stores(|_, log| {
             let (truncated, _) = log.truncated();
-            let facts = retention::Facts {
+            let positions = retention::LogPositions {
                 first_index: truncated + 1,
                 last_index: self.driver.last_index(),
                 applied: self.driver.applied(),
@@ -285,9 +289,9 @@ impl Turns {
                 pinned: self.driver.pinned_from(),
                 entry_bytes: self.entry_bytes.mean(),
             };
-            let through = retention::cut_through(kept, facts);
+            let through = retention::truncate_through(retention, positions);
             // Each truncation leaves a range tombstone, so do it rarely, but not too late.
-            if through.saturating_sub(truncated) >= retention::STEP_MIN.min(kept.tail) {
+            if through.saturating_sub(truncated) >= retention::STEP_MIN.min(retention.tail) {
                 log.cut(through)?;
             }
             Ok(())
@@ -295,14 +299,10 @@ impl Turns {
     }
 
     /// Executes effects, and those that follow from them, until an append is needed or none remain.
-    fn carry_out<S: Shell>(
-        &mut self,
-        shell: &mut S,
-        mut fx: Effects,
-    ) -> Result<Option<Append>, StorageError> {
+    fn execute<S: Shell>(&mut self, shell: &mut S, mut fx: Effects) -> Result<Option<Append>, StorageError> {
         loop {
             let (persist, found) = (fx.persist.take(), fx.found);
-            self.announce(shell, fx)?;
+            self.emit(shell, fx)?;
             if let Some(persist) = persist {
                 return Ok(Some(Append { persist, found }));
             }
@@ -318,7 +318,7 @@ impl Turns {
     }
 
     /// Executes all effects except the append.
-    fn announce<S: Shell>(&self, shell: &mut S, mut fx: Effects) -> Result<(), StorageError> {
+    fn emit<S: Shell>(&self, shell: &mut S, mut fx: Effects) -> Result<(), StorageError> {
         let count = Count {
             proposals: fx.proposed.len() as u64,
             reads: fx.reads.iter().map(|(_, requests)| requests.len() as u64).sum(),
@@ -354,23 +354,23 @@ impl Turns {
             shell.act(Action::Members(configured.table.clone()));
             shell.act(Action::Configured(configured));
         }
-        for copy in fx.discard {
-            shell.act(Action::Reply(Reply::Discard(copy)));
+        for snapshot in fx.discard {
+            shell.act(Action::Reply(Reply::Discard(snapshot)));
         }
-        if fx.drop_copy {
-            shell.act(Action::DropCopy);
+        if fx.drop_snapshot {
+            shell.act(Action::DropSnapshot);
         }
-        if fx.take_copy {
-            shell.act(Action::TakeCopy);
+        if fx.take_snapshot {
+            shell.act(Action::TakeSnapshot);
         }
-        for message in fx.send_copies {
-            shell.act(Action::SendCopy(message));
+        for message in fx.send_snapshots {
+            shell.act(Action::SendSnapshot(message));
         }
         if let Some(why) = fx.quarantine {
             shell.act(Action::Quarantine(why));
         }
         if let Some(mark) = fx.synced {
-            shell.stores(|identity, _| steps::note_synced(identity, mark))?;
+            shell.stores(|identity, _| steps::record_synced(identity, mark))?;
         }
         Ok(())
     }
@@ -422,7 +422,7 @@ fn founding<S: Shell>(shell: &mut S, term: u64) -> Option<Event> {
 
 /// Classifies an error that ended the raft thread. Corrupt or too-new data gives a quarantine. `None` means a
 /// disk failure, on which the process exits (rule "stop on wrong data").
-pub fn ended(error: &StorageError) -> Option<Quarantine> {
+pub fn quarantine_for(error: &StorageError) -> Option<Quarantine> {
     let remedy = match error {
         StorageError::Corrupt { .. } => REMEDY_REBUILD,
         StorageError::Newer { .. } => REMEDY_NEWER_PROGRAM,
@@ -433,7 +433,7 @@ pub fn ended(error: &StorageError) -> Option<Quarantine> {
 
 /// Builds the response to an event that the raft thread will never process because it has ended. Returns
 /// `None` if nobody waits for one.
-pub fn unseen(event: Event) -> Option<Reply> {
+pub fn reply_closed(event: Event) -> Option<Reply> {
     let mut answers = Answers::default();
     match event {
         Event::Propose(proposals) => answers.settled.extend(proposals.into_iter().map(|p| {
@@ -443,7 +443,7 @@ pub fn unseen(event: Event) -> Option<Reply> {
         Event::CloseLane(lane) => return Some(Reply::LaneClosed(lane, 0)),
         Event::Transfer { ticket, .. } => return Some(Reply::Transfer(ticket, Err(TransferError::Closed))),
         Event::Change { ticket, .. } => return Some(Reply::Change(ticket, Err(ChangeError::Closed))),
-        Event::Received { copy, .. } => return Some(Reply::Discard(copy)),
+        Event::SnapshotReceived { snapshot, .. } => return Some(Reply::Discard(snapshot)),
         _ => return None,
     }
     Some(Reply::Outcomes(answers))
@@ -475,7 +475,7 @@ mod tests {
         now_ms: u64,
         watermark: u64,
         slow: bool,
-        said: Vec<String>,
+        recorded: Vec<String>,
     }
 
     impl Shell for Recorder {
@@ -488,23 +488,23 @@ mod tests {
         fn stamp(&self, replicated_ms: i64) -> Result<i64, StampError> {
             Ok(replicated_ms + 1)
         }
-        fn look_at_clocks(&mut self) -> Verdict {
-            Verdict::alone(1)
+        fn check_clocks(&mut self) -> ClockCheck {
+            ClockCheck::initial(1)
         }
-        fn known(&self) -> Known {
-            Known::default()
+        fn peer_info(&self) -> PeerInfo {
+            PeerInfo::default()
         }
-        fn own_level(&self) -> Option<u32> {
+        fn auto_level(&self) -> Option<u32> {
             None
         }
-        fn kept(&self) -> (Retention, Vec<u64>) {
+        fn retention(&self) -> (Retention, Vec<u64>) {
             (Retention { tail: 1_000, bytes_max: u64::MAX }, Vec::new())
         }
         fn stores<T>(&mut self, work: impl FnOnce(&mut Identity, &LogStore) -> T) -> T {
             work(&mut self.identity, &self.log)
         }
         fn append(&mut self, persist: Persist) -> Result<bool, StorageError> {
-            self.said.push(format!("append {}", persist.entries.len()));
+            self.recorded.push(format!("append {}", persist.entries.len()));
             self.stores(|identity, log| steps::persist(identity, log, persist))?;
             Ok(self.slow)
         }
@@ -516,13 +516,13 @@ mod tests {
         }
         fn act(&mut self, action: Action) {
             match action {
-                Action::Pinned => self.said.push("pinned".into()),
+                Action::Pinned => self.recorded.push("pinned".into()),
                 Action::Apply(watermark) => {
-                    self.said.push("apply".into());
+                    self.recorded.push("apply".into());
                     self.watermark = watermark;
                 }
                 Action::Push(event) => {
-                    self.said.push("hand over".into());
+                    self.recorded.push("hand over".into());
                     self.mail.push(event).expect("open");
                 }
                 _ => {}
@@ -530,12 +530,12 @@ mod tests {
         }
     }
 
-    struct One {
-        turns: Turns,
+    struct SingleNode {
+        turns: TurnRunner,
         shell: Recorder,
     }
 
-    impl One {
+    impl SingleNode {
         /// Creates a single-founder cluster and runs it until it leads.
         fn new() -> Self {
             let record = IdentityRecord::new(
@@ -559,13 +559,13 @@ mod tests {
                 now_ms: 1,
                 watermark: 0,
                 slow: false,
-                said: Vec::new(),
+                recorded: Vec::new(),
             };
-            let mut one = Self { turns: Turns::new(opened.driver.expect("sound")), shell };
+            let mut one = Self { turns: TurnRunner::new(opened.driver.expect("sound")), shell };
             for _ in 0..50 {
                 one.turn();
             }
-            assert_eq!(one.turns.driver.role().leading_term(), Some(1), "{:?}", one.shell.said);
+            assert_eq!(one.turns.driver.role().leading_term(), Some(1), "{:?}", one.shell.recorded);
             one
         }
 
@@ -576,14 +576,14 @@ mod tests {
             let mut taken = shell.mail.take(Vec::new());
             let mut append = turns.begin(shell, &mut taken, true, shell.now_ms).expect("memory");
             while let Some(due) = append {
-                append = turns.go_on(shell, due).expect("memory");
+                append = turns.resume(shell, due).expect("memory");
             }
             let entries = steps::next_slice(&shell.state, &shell.log, shell.watermark).expect("memory");
             if !entries.is_empty() {
                 let slice = shell.state.apply(&entries, shell.watermark).expect("applies");
                 let mut answers = Answers::default();
                 shell.table.settle(&slice, &mut answers);
-                shell.said.extend(answers.settled.iter().map(|_| "answer".into()));
+                shell.recorded.extend(answers.settled.iter().map(|_| "answer".into()));
                 let founded = shell.state.reader().view().founding().expect("memory").is_some();
                 shell.mail.applied(slice.last, founded);
             }
@@ -591,19 +591,19 @@ mod tests {
 
         /// Submits a proposal and returns the actions recorded during that turn.
         fn propose(&mut self, seq: u64) -> Vec<String> {
-            self.shell.said.clear();
+            self.shell.recorded.clear();
             let data = steps::level_commit(1, 1, 1, 1, seq).encode().expect("small");
             let lane = Lane { shard: 0, activation: 1 };
             self.shell.mail.push(Event::Propose(vec![Proposal { lane, seq, term: 1, data }])).expect("open");
             self.turn();
-            self.shell.said.clone()
+            self.shell.recorded.clone()
         }
     }
 
     #[test]
     fn pins_votes_and_entries_are_on_disk_before_anything_follows_from_them() {
-        let mut one = One::new();
-        assert_eq!(one.shell.said[0], "pinned", "before the first vote");
+        let mut one = SingleNode::new();
+        assert_eq!(one.shell.recorded[0], "pinned", "before the first vote");
         assert_eq!(one.shell.identity.record().pins.len(), 1);
         assert!(one.shell.state.reader().view().founding().expect("memory").is_some(), "it founds itself");
         assert_eq!(one.propose(1), ["append 1", "apply", "answer"]);
@@ -611,7 +611,7 @@ mod tests {
 
     #[test]
     fn a_slow_disk_hands_leadership_over_now_and_then() {
-        let mut one = One::new();
+        let mut one = SingleNode::new();
         one.shell.slow = true;
         assert_eq!(one.propose(1), ["append 1", "apply", "hand over", "answer"]);
         assert_eq!(one.propose(2), ["append 1", "apply", "answer"], "the next leader may be no better");

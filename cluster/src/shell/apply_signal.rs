@@ -48,13 +48,13 @@ impl ApplySignal {
         }
         (!state.stopped).then_some(state.watermark)
     }
-    /// Pauses for up to `most`, or until someone waits for apply. It does not pause if `awaited` returns
+    /// Pauses for up to `max`, or until someone waits for apply. It does not pause if `awaited` returns
     /// true.
-    pub fn rest(&self, most: Duration, awaited: impl FnOnce() -> bool) {
+    pub fn pause(&self, max: Duration, awaited: impl FnOnce() -> bool) {
         // Check under the lock, so that a later waiter finds this thread asleep and can wake it.
         let mut state = self.state.lock();
         if !awaited() {
-            self.hurry.wait_for(&mut state, most);
+            self.hurry.wait_for(&mut state, max);
         }
     }
     /// Ends apply's pause because someone has started to wait. The caller must not hold the waiter table's

@@ -6,7 +6,7 @@
 //! log.
 
 use super::{
-    digests::{Digests, Views},
+    digests::{ViewReceiver, ViewSender},
     fatal::EXIT_IO,
     hub::Hub,
     pace::Pace,
@@ -14,7 +14,7 @@ use super::{
 };
 use crate::{
     core::{steps, table::Answers},
-    settings::APPLY_REST,
+    settings::APPLY_PAUSE,
     status::{REASON_REMOVED, REMEDY_NEW_ID, REMEDY_NEWER_PROGRAM, REMEDY_REBUILD},
 };
 use okno_storage::{
@@ -40,7 +40,7 @@ pub struct ApplyThread {
     /// True if this node was set up to join, and so takes the founders' pins from the founding commit.
     pub joined: bool,
     /// Passes views to the digest thread. Reading every row here would block apply for seconds.
-    pub digests: Digests,
+    pub digests: ViewSender,
 }
 
 impl ApplyThread {
@@ -55,7 +55,7 @@ impl ApplyThread {
             Err(error) => {
                 let newer = matches!(error, StorageError::Newer { .. });
                 self.hub.quarantine(
-                    &format!("entry {} cannot be applied: {error}", self.state.lock().mark().index + 1),
+                    &format!("entry {} cannot be applied: {error}", self.state.lock().position().index + 1),
                     if newer { REMEDY_NEWER_PROGRAM } else { REMEDY_REBUILD },
                 );
             }
@@ -65,7 +65,7 @@ impl ApplyThread {
     fn slices(&mut self) -> Result<(), StorageError> {
         let mut pace = Pace::default();
         loop {
-            let applied = self.state.lock().mark().index;
+            let applied = self.state.lock().position().index;
             let Some(watermark) = self.hub.apply.wait(applied) else { return Ok(()) };
             let installs = self.hub.apply.installs();
             let began = system::monotonic();
@@ -78,7 +78,7 @@ impl ApplyThread {
             count.applied.fetch_add(slice.entries.len() as u64, Relaxed);
             self.applied(&slice)?;
             if pace.is_busy(began) && slice.last >= watermark {
-                self.hub.apply.rest(APPLY_REST, || self.hub.table.lock().is_awaited());
+                self.hub.apply.pause(APPLY_PAUSE, || self.hub.table.lock().is_awaited());
             }
         }
     }
@@ -92,7 +92,7 @@ impl ApplyThread {
             if first.kind != EntryKind::Configuration {
                 return state.apply(&entries, watermark).map(Some);
             }
-            match steps::reached(&state, first)? {
+            match steps::decode_change(&state, first)? {
                 Some(reached) => (first.clone(), reached),
                 None => return steps::apply_configuration(&mut state, first, watermark, None).map(Some),
             }
@@ -102,7 +102,7 @@ impl ApplyThread {
             return Ok(None);
         };
         let mut state = self.state.lock();
-        if state.mark().index + 1 != reached.index {
+        if state.position().index + 1 != reached.index {
             return Ok(None);
         }
         let led_to = Some((&reached.change, configured.conf_state));
@@ -119,7 +119,7 @@ impl ApplyThread {
     /// has a response also sees what they derived from the slice.
     fn applied(&mut self, slice: &Arc<AppliedSlice>) -> Result<(), StorageError> {
         if !self.founded {
-            self.look_for_founding(slice)?;
+            self.check_founding(slice)?;
         }
         if let Some(why) = steps::level_above(&self.hub.reader) {
             self.hub.quarantine(&why, REMEDY_NEWER_PROGRAM);
@@ -134,23 +134,23 @@ impl ApplyThread {
         // A snapshot may have been installed meanwhile, leaving no state at this index to compare or digest.
         let (compares, mark, reader) = {
             let state = self.state.lock();
-            (steps::compares(&state, slice), state.mark().clone(), state.reader())
+            (steps::is_compare_point(&state, slice), state.position().clone(), state.reader())
         };
         if mark.index != slice.last {
             return Ok(());
         }
         if compares {
             let found = self.hub.peers.lock().chain(self.hub.own, (mark.index, mark.chain));
-            self.hub.judge(found.into_iter().collect());
+            self.hub.handle_disagreements(found.into_iter().collect());
         }
         if let Some(index) = slice.marker {
             // Take the view before apply continues, so that it is at exactly this index.
             let view = reader.view();
-            if view.mark()?.index != index {
+            if view.position()?.index != index {
                 return Ok(());
             }
             if let Some(passed_over) = self.digests.put(index, view) {
-                self.hub.count.markers_passed_over.fetch_add(1, Relaxed);
+                self.hub.count.markers_skipped.fetch_add(1, Relaxed);
                 tracing::warn!(index, passed_over, "markers come faster than rows are digested");
             }
         }
@@ -159,7 +159,7 @@ impl ApplyThread {
 
     /// Handles the founding commit if the slice contains it. It must name the incarnations pinned here (rule
     /// "a cluster is founded once").
-    fn look_for_founding(&mut self, slice: &AppliedSlice) -> Result<(), StorageError> {
+    fn check_founding(&mut self, slice: &AppliedSlice) -> Result<(), StorageError> {
         let pins = self.hub.members.lock().pins().filter(|_| !self.joined);
         let founding = steps::founded(&self.state.lock(), slice, self.cluster, pins.as_deref())?;
         if let Some(founding) = founding {
@@ -181,55 +181,55 @@ impl ApplyThread {
 }
 
 /// The bytes digested between two pauses, a few milliseconds of work.
-const DIGEST_PIECE: usize = 256 * 1024;
+const DIGEST_CHUNK_BYTES: usize = 256 * 1024;
 /// The pause after each chunk, as a multiple of the time that it took. All members digest at the same moment
 /// while clients need the CPU, and there is a day until the next digest.
-const DIGEST_RESTS: u32 = 3;
+const DIGEST_PAUSE_FACTOR: u32 = 3;
 
 /// The reason why a digest was not completed.
-enum NoDigest {
+enum DigestError {
     Stopped,
     Storage(StorageError),
 }
 
-impl From<StorageError> for NoDigest {
+impl From<StorageError> for DigestError {
     fn from(error: StorageError) -> Self {
         Self::Storage(error)
     }
 }
 
-fn digest(hub: &Hub, view: &StateView) -> Result<[u8; 32], NoDigest> {
+fn digest(hub: &Hub, view: &StateView) -> Result<[u8; 32], DigestError> {
     let (mut passed, mut since) = (0, system::monotonic());
     view.digest_with(&mut |bytes| {
         passed += bytes;
-        if passed < DIGEST_PIECE {
+        if passed < DIGEST_CHUNK_BYTES {
             return Ok(());
         }
         if hub.stopped.load(Acquire) {
-            return Err(NoDigest::Stopped);
+            return Err(DigestError::Stopped);
         }
-        std::thread::sleep(since.elapsed() * DIGEST_RESTS);
+        std::thread::sleep(since.elapsed() * DIGEST_PAUSE_FACTOR);
         (passed, since) = (0, system::monotonic());
         Ok(())
     })
 }
 
 /// Runs the digest thread, which hashes all rows of each view that it receives.
-pub fn digest_thread(hub: &Hub, views: &Views) {
+pub fn digest_thread(hub: &Hub, views: &ViewReceiver) {
     while let Some((index, view)) = views.next() {
         let began = system::monotonic();
         match digest(hub, &view) {
             Ok(hash) => {
                 tracing::info!(index, hash = %hex::encode(hash), took = ?began.elapsed(), "digest of all rows");
                 let found = hub.peers.lock().digest(hub.own, (index, hash));
-                hub.judge(found.into_iter().collect());
+                hub.handle_disagreements(found.into_iter().collect());
             }
-            Err(NoDigest::Stopped) => return,
+            Err(DigestError::Stopped) => return,
             // A disk failure does not prove that the data is corrupt, so do not quarantine.
-            Err(NoDigest::Storage(error @ (StorageError::Io { .. } | StorageError::Engine(_)))) => {
+            Err(DigestError::Storage(error @ (StorageError::Io { .. } | StorageError::Engine(_)))) => {
                 hub.fatal.exit(EXIT_IO, &format!("digest at index {index}: {error}"));
             }
-            Err(NoDigest::Storage(error)) => hub.quarantine(
+            Err(DigestError::Storage(error)) => hub.quarantine(
                 &format!("rows cannot be read for the digest at index {index}: {error}"),
                 REMEDY_REBUILD,
             ),

@@ -9,56 +9,56 @@ use okno_storage::state::StateView;
 use parking_lot::{Condvar, Mutex};
 use std::sync::Arc;
 
-struct Place<V> {
+struct Slot<V> {
     waiting: Option<(u64, V)>,
     closed: bool,
 }
 
 struct Shared<V> {
-    place: Mutex<Place<V>>,
+    slot: Mutex<Slot<V>>,
     wake: Condvar,
 }
 
 /// The sending end, held by the apply thread. Dropping it ends the digest thread once the slot is empty.
-pub struct Digests<V = StateView>(Arc<Shared<V>>);
+pub struct ViewSender<V = StateView>(Arc<Shared<V>>);
 
 /// The receiving end, held by the digest thread.
-pub struct Views<V = StateView>(Arc<Shared<V>>);
+pub struct ViewReceiver<V = StateView>(Arc<Shared<V>>);
 
-pub fn digests<V>() -> (Digests<V>, Views<V>) {
+pub fn digests<V>() -> (ViewSender<V>, ViewReceiver<V>) {
     let shared =
-        Arc::new(Shared { place: Mutex::new(Place { waiting: None, closed: false }), wake: Condvar::new() });
-    (Digests(shared.clone()), Views(shared))
+        Arc::new(Shared { slot: Mutex::new(Slot { waiting: None, closed: false }), wake: Condvar::new() });
+    (ViewSender(shared.clone()), ViewReceiver(shared))
 }
 
-impl<V> Digests<V> {
+impl<V> ViewSender<V> {
     /// Queues a view without blocking. Returns the index of the view that it replaced, if any.
     pub fn put(&self, index: u64, view: V) -> Option<u64> {
-        let before = self.0.place.lock().waiting.replace((index, view));
+        let before = self.0.slot.lock().waiting.replace((index, view));
         self.0.wake.notify_one();
         before.map(|(index, _view)| index)
     }
 }
 
-impl<V> Drop for Digests<V> {
+impl<V> Drop for ViewSender<V> {
     fn drop(&mut self) {
-        self.0.place.lock().closed = true;
+        self.0.slot.lock().closed = true;
         self.0.wake.notify_one();
     }
 }
 
-impl<V> Views<V> {
+impl<V> ViewReceiver<V> {
     /// Waits for the next view. Returns `None` once the sender is dropped and the slot is empty.
     pub fn next(&self) -> Option<(u64, V)> {
-        let mut place = self.0.place.lock();
+        let mut slot = self.0.slot.lock();
         loop {
-            if let Some(next) = place.waiting.take() {
+            if let Some(next) = slot.waiting.take() {
                 return Some(next);
             }
-            if place.closed {
+            if slot.closed {
                 return None;
             }
-            self.0.wake.wait(&mut place);
+            self.0.wake.wait(&mut slot);
         }
     }
 }

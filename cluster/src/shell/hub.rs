@@ -8,14 +8,14 @@ use super::{
     fatal::Fatal,
     inbox::Inbox,
     peers::{Disagreement, Peers},
-    snapshots::Copies,
+    snapshots::Snapshots,
 };
 use crate::{
     api::{ApplyListener, NodeId, ReadError, Role, RoleState, ShardNotice, ShardPort, StampError, Unknown},
     core::{
         agreement::Finding,
-        change::Known,
-        clock::{self, HEARD_WITHIN_MS, Verdict},
+        change::PeerInfo,
+        clock::{self, ClockCheck, REPORT_TTL_MS},
         event::{Event, ReadId, ReadRequest},
         pins::Members,
         steps,
@@ -23,7 +23,7 @@ use crate::{
         turn::{self, Reply},
     },
     settings::{ClusterSettings, IN_FLIGHT_BYTES_MAX, IN_FLIGHT_MAX, READS_MAX},
-    status::{ChangeError, Changed, MemberAlarm, NodePhase, TransferError},
+    status::{ChangeError, MemberAlarm, MembersChanged, NodePhase, TransferError},
     transport::{ForwardHandler, Gossip, Transport},
 };
 use okno_storage::{log::LogStore, members::Members as MemberTable, state::StateReader};
@@ -43,7 +43,7 @@ use tokio::sync::{oneshot, watch};
 
 /// The raft state that the raft thread last published, for status reports.
 #[derive(Debug, Clone, Default)]
-pub struct RaftFacts {
+pub struct RaftStatus {
     pub leader: Option<NodeId>,
     pub commit: u64,
     pub last_index: u64,
@@ -78,7 +78,7 @@ pub struct Counters {
     /// Messages with entries that were dropped because the disk is full.
     pub disk_full_messages: AtomicU64,
     /// Markers that this node did not digest, because a newer one replaced them in the queue.
-    pub markers_passed_over: AtomicU64,
+    pub markers_skipped: AtomicU64,
 }
 
 fn ids(table: &MemberTable) -> BTreeSet<NodeId> {
@@ -103,11 +103,11 @@ pub struct Hub {
     pub slots: Slots,
     pub members: Mutex<Members>,
     pub peers: Mutex<Peers>,
-    pub verdict: Mutex<Verdict>,
+    pub clock_check: Mutex<ClockCheck>,
     pub role: watch::Sender<RoleState>,
     pub phase: watch::Sender<NodePhase>,
     pub reader: StateReader,
-    pub facts: Mutex<RaftFacts>,
+    pub raft_status: Mutex<RaftStatus>,
     pub count: Counters,
     pub fatal: Arc<dyn Fatal>,
     pub transport: OnceLock<Arc<dyn Transport>>,
@@ -119,8 +119,8 @@ pub struct Hub {
     /// The response channels of the handle's pending calls. The maps are never iterated.
     calls: Mutex<HashMap<u64, oneshot::Sender<Result<u64, ReadError>>>>,
     transfers: Mutex<HashMap<u64, oneshot::Sender<Result<NodeId, TransferError>>>>,
-    changes: Mutex<HashMap<u64, oneshot::Sender<Result<Changed, ChangeError>>>>,
-    pub copies: Copies,
+    changes: Mutex<HashMap<u64, oneshot::Sender<Result<MembersChanged, ChangeError>>>>,
+    pub snapshots: Snapshots,
     /// The tokio runtime on which snapshot transfers run.
     pub runtime: tokio::runtime::Handle,
     next_id: AtomicU64,
@@ -133,7 +133,7 @@ pub struct Hub {
     pub founded_here: AtomicBool,
     /// True while this node's disk is full. Entries from a leader are then dropped.
     pub disk_stopped: AtomicBool,
-    /// See [`Known::complete`].
+    /// See [`PeerInfo::complete`].
     pub complete: Mutex<Option<BTreeSet<NodeId>>>,
     /// The index up to which the log is archived, or `u64::MAX` if there is no archiver.
     pub archived: AtomicU64,
@@ -156,7 +156,7 @@ pub struct HubParts {
     pub fatal: Arc<dyn Fatal>,
     pub role: RoleState,
     pub phase: NodePhase,
-    pub copies: Copies,
+    pub snapshots: Snapshots,
     pub runtime: tokio::runtime::Handle,
 }
 
@@ -176,11 +176,11 @@ impl Hub {
             slots: Slots::default(),
             members: Mutex::new(parts.members),
             peers: Mutex::new(peers),
-            verdict: Mutex::new(Verdict::alone(voters)),
+            clock_check: Mutex::new(ClockCheck::initial(voters)),
             role: watch::Sender::new(parts.role),
             phase: watch::Sender::new(parts.phase),
             reader: parts.reader,
-            facts: Mutex::new(RaftFacts::default()),
+            raft_status: Mutex::new(RaftStatus::default()),
             count: Counters::default(),
             fatal: parts.fatal,
             transport: OnceLock::new(),
@@ -191,7 +191,7 @@ impl Hub {
             calls: Mutex::new(HashMap::new()),
             transfers: Mutex::new(HashMap::new()),
             changes: Mutex::new(HashMap::new()),
-            copies: parts.copies,
+            snapshots: parts.snapshots,
             runtime: parts.runtime,
             next_id: AtomicU64::new(1),
             alarms: Mutex::new(BTreeSet::new()),
@@ -263,7 +263,7 @@ impl Hub {
         self.ports.write().insert(shard, port);
     }
 
-    pub fn tell(&self, shard: u16, notice: ShardNotice) {
+    pub fn notify(&self, shard: u16, notice: ShardNotice) {
         let port = self.ports.read().get(&shard).cloned();
         match port {
             Some(port) => port.deliver(notice),
@@ -276,18 +276,18 @@ impl Hub {
         if !answers.settled.is_empty() {
             self.release(answers.settled.len(), answers.settled.iter().map(|answer| answer.bytes).sum());
             for (shard, settled) in by_shard(answers.settled) {
-                self.tell(shard, ShardNotice::Settled(settled));
+                self.notify(shard, ShardNotice::Settled(settled));
             }
         }
         for (request, result) in answers.reads {
-            self.answer_read(request, result);
+            self.complete_read(request, result);
         }
     }
 
-    pub fn answer_read(&self, request: ReadRequest, result: Result<u64, ReadError>) {
+    pub fn complete_read(&self, request: ReadRequest, result: Result<u64, ReadError>) {
         self.release_read();
         match request.id {
-            ReadId::Shard { shard, ticket } => self.tell(shard, ShardNotice::ReadDone { ticket, result }),
+            ReadId::Shard { shard, ticket } => self.notify(shard, ShardNotice::ReadDone { ticket, result }),
             ReadId::Call(id) => {
                 if let Some(waiting) = self.calls.lock().remove(&id) {
                     // The caller may have given up.
@@ -302,24 +302,24 @@ impl Hub {
         match reply {
             Reply::Outcomes(answers) => self.deliver(answers),
             Reply::LaneClosed(lane, last_index) => {
-                self.tell(lane.shard, ShardNotice::LaneClosed { lane, last_index });
+                self.notify(lane.shard, ShardNotice::LaneClosed { lane, last_index });
             }
-            Reply::Transfer(ticket, result) => self.answer_transfer(ticket, result),
-            Reply::Change(ticket, result) => self.answer_change(ticket, result),
-            Reply::Discard(copy) => self.copies.discard(copy),
+            Reply::Transfer(ticket, result) => self.complete_transfer(ticket, result),
+            Reply::Change(ticket, result) => self.complete_change(ticket, result),
+            Reply::Discard(snapshot) => self.snapshots.discard(snapshot),
         }
     }
 
     /// Fails an event that the raft thread will never process because it has ended.
-    pub fn answer_unseen(&self, event: Event) {
-        if let Some(reply) = turn::unseen(event) {
+    pub fn reject_event(&self, event: Event) {
+        if let Some(reply) = turn::reply_closed(event) {
             self.reply(reply);
         }
     }
 
     pub fn push(&self, event: Event) {
         if let Err(event) = self.inbox.push(event) {
-            self.answer_unseen(event);
+            self.reject_event(event);
         }
     }
 
@@ -344,9 +344,9 @@ impl Hub {
     /// Registers a response channel for a read and returns its id. `forget_call` removes it.
     pub fn await_call(&self) -> (u64, oneshot::Receiver<Result<u64, ReadError>>) {
         let id = self.next_id();
-        let (tell, hear) = oneshot::channel();
-        self.calls.lock().insert(id, tell);
-        (id, hear)
+        let (notify, receiver) = oneshot::channel();
+        self.calls.lock().insert(id, notify);
+        (id, receiver)
     }
     pub fn forget_call(&self, id: u64) {
         self.calls.lock().remove(&id);
@@ -354,11 +354,11 @@ impl Hub {
 
     pub fn await_transfer(&self) -> (u64, oneshot::Receiver<Result<NodeId, TransferError>>) {
         let id = self.next_id();
-        let (tell, hear) = oneshot::channel();
-        self.transfers.lock().insert(id, tell);
-        (id, hear)
+        let (notify, receiver) = oneshot::channel();
+        self.transfers.lock().insert(id, notify);
+        (id, receiver)
     }
-    fn answer_transfer(&self, ticket: u64, result: Result<NodeId, TransferError>) {
+    fn complete_transfer(&self, ticket: u64, result: Result<NodeId, TransferError>) {
         match self.transfers.lock().remove(&ticket) {
             Some(waiting) => {
                 let _ = waiting.send(result);
@@ -368,13 +368,13 @@ impl Hub {
         }
     }
 
-    pub fn await_change(&self) -> (u64, oneshot::Receiver<Result<Changed, ChangeError>>) {
+    pub fn await_change(&self) -> (u64, oneshot::Receiver<Result<MembersChanged, ChangeError>>) {
         let id = self.next_id();
-        let (tell, hear) = oneshot::channel();
-        self.changes.lock().insert(id, tell);
-        (id, hear)
+        let (notify, receiver) = oneshot::channel();
+        self.changes.lock().insert(id, notify);
+        (id, receiver)
     }
-    fn answer_change(&self, ticket: u64, result: Result<Changed, ChangeError>) {
+    fn complete_change(&self, ticket: u64, result: Result<MembersChanged, ChangeError>) {
         if let Some(waiting) = self.changes.lock().remove(&ticket) {
             let _ = waiting.send(result);
         }
@@ -401,11 +401,11 @@ impl Hub {
     }
 
     /// Collects the peer information that the driver needs.
-    pub fn known(&self) -> Known {
+    pub fn peer_info(&self) -> PeerInfo {
         let now_ms = self.now_ms();
-        let heard = self.peers.lock().heard(now_ms, HEARD_WITHIN_MS);
+        let reachable = self.peers.lock().reachable(now_ms, REPORT_TTL_MS);
         let complete = self.complete.lock().clone();
-        Known { complete, ..Known::new(self.reader.level(), heard, &self.members.lock()) }
+        PeerInfo { complete, ..PeerInfo::new(self.reader.level(), reachable, &self.members.lock()) }
     }
 
     /// Returns the positions for which the log is retained: those of recently seen members and of the
@@ -434,18 +434,18 @@ impl Hub {
     /// one may have jumped.
     pub fn stamp(&self, replicated_ms: i64) -> Result<i64, StampError> {
         let (wall_ms, now_ms) = (self.wall_ms(), self.now_ms());
-        let verdict = self.peers.lock().verdict(wall_ms, now_ms);
-        clock::stamp(&verdict, wall_ms, replicated_ms)
+        let clock_check = self.peers.lock().check_clocks(wall_ms, now_ms);
+        clock::stamp(&clock_check, wall_ms, replicated_ms)
     }
 
     /// Compares the clocks and updates the clock alarms. Called on every tick.
-    pub fn look_at_clocks(&self) -> Verdict {
-        let verdict = self.peers.lock().verdict(self.wall_ms(), self.now_ms());
-        let before = std::mem::replace(&mut *self.verdict.lock(), verdict);
-        if verdict.alarm() != before.alarm() {
+    pub fn check_clocks(&self) -> ClockCheck {
+        let clock_check = self.peers.lock().check_clocks(self.wall_ms(), self.now_ms());
+        let before = std::mem::replace(&mut *self.clock_check.lock(), clock_check);
+        if clock_check.alarm() != before.alarm() {
             self.alarm(
                 "CLOCK_DEVIATES: this node's clock is off the other members' by more than 500 ms",
-                verdict.alarm(),
+                clock_check.alarm(),
             );
         }
         // After an outage, allow time for the others' clock reports to arrive before raising the alarm.
@@ -459,9 +459,9 @@ impl Hub {
         since.store(since_ms, Relaxed);
         self.alarm(
             "CLOCK_STEP: clocks went more than 10 minutes ahead and no majority of them agrees: changes are refused",
-            now_ms.saturating_sub(since_ms) > HEARD_WITHIN_MS,
+            now_ms.saturating_sub(since_ms) > REPORT_TTL_MS,
         );
-        verdict
+        clock_check
     }
 
     pub fn alarm(&self, text: &str, on: bool) {
@@ -474,7 +474,7 @@ impl Hub {
         }
     }
 
-    pub fn judge(&self, found: Vec<Disagreement>) {
+    pub fn handle_disagreements(&self, found: Vec<Disagreement>) {
         for Disagreement { what, finding } in found {
             match finding {
                 Finding::OwnMinority { index } => self.quarantine(
@@ -516,7 +516,7 @@ impl Hub {
 
     /// Asks the raft thread to persist the pins once they are complete. Until then, publishes the missing
     /// founders in the node's phase.
-    pub fn look_at_pins(&self) {
+    pub fn check_pins(&self) {
         let (pins, missing, refused_by) = {
             let members = self.members.lock();
             if members.pinned() {
@@ -540,7 +540,7 @@ impl Hub {
         }
     }
 
-    pub fn serving(&self) {
+    pub fn set_serving(&self) {
         self.phase.send_if_modified(|phase| {
             let change = matches!(phase, NodePhase::Starting | NodePhase::Pinning { .. });
             if change {
@@ -559,9 +559,9 @@ impl Hub {
         self.role.send_replace(role);
     }
 
-    /// See [`steps::own_level`].
-    pub fn own_level(&self) -> Option<u32> {
-        steps::own_level(&self.reader, &self.members.lock(), self.founded_here.load(Acquire))
+    /// See [`steps::auto_level`].
+    pub fn auto_level(&self) -> Option<u32> {
+        steps::auto_level(&self.reader, &self.members.lock(), self.founded_here.load(Acquire))
     }
 
     pub fn leads(&self) -> bool {

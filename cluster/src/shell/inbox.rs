@@ -64,11 +64,11 @@ impl Inbox {
         self.change(false, Mailbox::close)
     }
 
-    /// Waits for input, but no later than `until`, and takes all of it; see [`Mailbox::waits`] and
+    /// Waits for input, but no later than `until`, and takes all of it; see [`Mailbox::has_input`] and
     /// [`Mailbox::take`].
     pub fn take(&self, until: Instant, wanted: bool, spare: Vec<Event>) -> Taken {
         let mut state = self.state.lock();
-        while !state.mail.waits(wanted) {
+        while !state.mail.has_input(wanted) {
             state.asleep = true;
             if self.wake.wait_until(&mut state, until).timed_out() {
                 break;

@@ -1,6 +1,6 @@
 //! Handles what the transport receives: handshakes, raft messages, gossip and forwarded calls.
 
-use super::{hub::Hub, snapshots::Copies};
+use super::{hub::Hub, snapshots::Snapshots};
 use crate::{
     api::NodeId,
     core::{event::Event, pins::Members},
@@ -20,15 +20,15 @@ impl Hub {
     /// Applies a hello to the admission state, then persists new pins and dials new addresses.
     fn learn(&self, hello: impl FnOnce(&mut Members, u32) -> Result<bool, Refusal>) -> Result<(), Refusal> {
         let level = self.reader.level();
-        let (news, later) = {
+        let (changed, later) = {
             let mut members = self.members.lock();
             (hello(&mut members, level)?, members.later_pins())
         };
-        if news {
+        if changed {
             self.inbox.later_pins(later);
             self.dial();
         }
-        self.look_at_pins();
+        self.check_pins();
         Ok(())
     }
 }
@@ -38,7 +38,7 @@ impl Inlet for Hub {
         self.members.lock().hello(to)
     }
 
-    fn greet(&self, hello: &Hello, certificate: &PeerIdentity) -> Result<(), Refusal> {
+    fn on_hello(&self, hello: &Hello, certificate: &PeerIdentity) -> Result<(), Refusal> {
         if !self.is_open() {
             return Err(Refusal::Closed);
         }
@@ -53,19 +53,19 @@ impl Inlet for Hub {
         {
             return Err(Refusal::Certificate(format!("names cluster {:?}", certificate.cluster)));
         }
-        self.learn(|members, level| members.greet(hello, level))
+        self.learn(|members, level| members.on_hello(hello, level))
     }
 
-    fn answered(&self, hello: &Hello) -> Result<(), Refusal> {
+    fn on_hello_reply(&self, hello: &Hello) -> Result<(), Refusal> {
         if !self.is_open() {
             return Err(Refusal::Closed);
         }
-        self.learn(|members, level| members.answered(hello, level))
+        self.learn(|members, level| members.on_hello_reply(hello, level))
     }
 
-    fn taken(&self, by: NodeId, incarnation: Uuid) {
-        self.members.lock().taken(by, incarnation);
-        self.look_at_pins();
+    fn on_accepted(&self, by: NodeId, incarnation: Uuid) {
+        self.members.lock().on_accepted(by, incarnation);
+        self.check_pins();
     }
 
     fn messages(&self, from: NodeId, messages: Vec<Message>) {
@@ -97,8 +97,8 @@ impl Inlet for Hub {
             }
         }
         let now_ms = self.now_ms();
-        let found = self.peers.lock().hear(from, &gossip, now_ms);
-        self.judge(found);
+        let found = self.peers.lock().on_gossip(from, &gossip, now_ms);
+        self.handle_disagreements(found);
         Ok(())
     }
 
@@ -116,14 +116,14 @@ impl Inlet for Hub {
         let _ = self.inbox.push(Event::Unreachable(node));
     }
 
-    fn disowned(&self, by: NodeId) {
-        if self.members.lock().disowned_by(by) {
+    fn on_rejected(&self, by: NodeId) {
+        if self.members.lock().rejected_by(by) {
             self.quarantine(
                 "the other members have pinned another incarnation of this node: its id died with its old data",
                 REMEDY_DISOWNED,
             );
         } else {
-            self.look_at_pins();
+            self.check_pins();
         }
     }
 
@@ -132,7 +132,7 @@ impl Inlet for Hub {
         self.quarantine(REASON_REMOVED, REMEDY_NEW_ID);
     }
 
-    fn receive_copy(
+    fn receive_snapshot(
         self: Arc<Self>,
         from: NodeId,
         manifest: &[u8],
@@ -141,7 +141,7 @@ impl Inlet for Hub {
         if !self.is_open() {
             return Err("the node is closed".into());
         }
-        Copies::receive(&self, from, manifest, message)
+        Snapshots::receive(&self, from, manifest, message)
     }
 
     fn clock_ms(&self) -> i64 {

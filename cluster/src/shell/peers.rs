@@ -5,9 +5,9 @@ use crate::{
     api::NodeId,
     core::{
         agreement::{Agreement, Finding},
-        clock::{ClockGuard, Verdict},
+        clock::{ClockCheck, ClockGuard},
     },
-    status::{MemberAlarm, MemberAlarms, MemberDigests, Point},
+    status::{HashPoint, MemberAlarm, MemberAlarms, MemberDigests},
     transport::Gossip,
 };
 use std::{
@@ -16,14 +16,14 @@ use std::{
 };
 
 /// The number of hash chain points in one gossip message. At full load they cover about 1.3 s.
-const POINTS_TOLD: usize = 16;
+const GOSSIP_POINTS: usize = 16;
 
 pub struct Peers {
     own: NodeId,
     clocks: ClockGuard,
     chains: Agreement,
     digests: Agreement,
-    newest_digest: BTreeMap<NodeId, Point>,
+    newest_digest: BTreeMap<NodeId, HashPoint>,
     /// Each member's reported applied index, with the local monotonic time of the report.
     applied: BTreeMap<NodeId, (u64, u64)>,
     quarantined: BTreeSet<NodeId>,
@@ -67,7 +67,7 @@ impl Peers {
     }
 
     /// Returns the members heard from within `within_ms` that are not quarantined.
-    pub fn heard(&self, now_ms: u64, within_ms: u64) -> BTreeSet<NodeId> {
+    pub fn reachable(&self, now_ms: u64, within_ms: u64) -> BTreeSet<NodeId> {
         let fresh = self.fresh(now_ms, within_ms).map(|(node, _)| node);
         fresh.filter(|node| !self.quarantined.contains(node)).collect()
     }
@@ -80,16 +80,17 @@ impl Peers {
     /// Yields the members heard from within `within_ms`, with their applied index. Nodes that are about to
     /// join also gossip, but are excluded.
     fn fresh(&self, now_ms: u64, within_ms: u64) -> impl Iterator<Item = (NodeId, u64)> + '_ {
-        let said = self.applied.iter().map(|(node, (applied, at))| (*node, *applied, *at));
-        let members = said.filter(|(node, ..)| self.members.as_ref().is_none_or(|all| all.contains(node)));
+        let reported = self.applied.iter().map(|(node, (applied, at))| (*node, *applied, *at));
+        let members =
+            reported.filter(|(node, ..)| self.members.as_ref().is_none_or(|all| all.contains(node)));
         members
             .filter(move |(.., at)| now_ms.saturating_sub(*at) <= within_ms)
             .map(|(node, applied, _)| (node, applied))
     }
 
     /// Records a member's gossip, received at the monotonic time `now_ms`, and returns any hash mismatches.
-    pub fn hear(&mut self, from: NodeId, gossip: &Gossip, now_ms: u64) -> Vec<Disagreement> {
-        self.clocks.hear(from, gossip.clock_ms, now_ms);
+    pub fn on_gossip(&mut self, from: NodeId, gossip: &Gossip, now_ms: u64) -> Vec<Disagreement> {
+        self.clocks.record(from, gossip.clock_ms, now_ms);
         self.applied.insert(from, (gossip.applied, now_ms));
         if gossip.quarantined {
             self.quarantined.insert(from);
@@ -104,32 +105,32 @@ impl Peers {
         found
     }
 
-    pub fn chain(&mut self, node: NodeId, point: Point) -> Option<Disagreement> {
-        self.chains.note(node, point).map(|finding| Disagreement { what: "hash chain", finding })
+    pub fn chain(&mut self, node: NodeId, point: HashPoint) -> Option<Disagreement> {
+        self.chains.record(node, point).map(|finding| Disagreement { what: "hash chain", finding })
     }
 
-    pub fn digest(&mut self, node: NodeId, point: Point) -> Option<Disagreement> {
+    pub fn digest(&mut self, node: NodeId, point: HashPoint) -> Option<Disagreement> {
         let newest = self.newest_digest.entry(node).or_insert(point);
         if newest.0 <= point.0 {
             *newest = point;
         }
-        self.digests.note(node, point).map(|finding| Disagreement { what: "row digest", finding })
+        self.digests.record(node, point).map(|finding| Disagreement { what: "row digest", finding })
     }
 
-    pub fn own_points(&self) -> (Vec<Point>, Option<Point>) {
-        let mut chains = self.chains.said(self.own);
-        chains.drain(..chains.len().saturating_sub(POINTS_TOLD));
+    pub fn own_points(&self) -> (Vec<HashPoint>, Option<HashPoint>) {
+        let mut chains = self.chains.reported(self.own);
+        chains.drain(..chains.len().saturating_sub(GOSSIP_POINTS));
         (chains, self.newest_digest.get(&self.own).copied())
     }
 
     pub fn report(&self, node: NodeId) -> MemberDigests {
-        let mut chains = self.chains.said(node);
-        chains.drain(..chains.len().saturating_sub(POINTS_TOLD));
+        let mut chains = self.chains.reported(node);
+        chains.drain(..chains.len().saturating_sub(GOSSIP_POINTS));
         MemberDigests { node, chains, digest: self.newest_digest.get(&node).copied() }
     }
 
-    pub fn verdict(&self, wall_ms: i64, now_ms: u64) -> Verdict {
-        self.clocks.verdict(wall_ms, now_ms)
+    pub fn check_clocks(&self, wall_ms: i64, now_ms: u64) -> ClockCheck {
+        self.clocks.check(wall_ms, now_ms)
     }
 
     pub fn offset(&self, node: NodeId, wall_ms: i64, now_ms: u64) -> Option<i64> {
@@ -142,13 +143,14 @@ impl Peers {
 
     /// The alarms that members last reported, by node.
     pub fn alarms(&self, now_ms: u64) -> Vec<MemberAlarms> {
-        let said = self.alarms.iter();
-        said.map(|(node, (at_ms, alarms))| MemberAlarms {
-            node: *node,
-            heard_ms_ago: now_ms.saturating_sub(*at_ms),
-            alarms: alarms.to_vec(),
-        })
-        .collect()
+        let reported = self.alarms.iter();
+        reported
+            .map(|(node, (at_ms, alarms))| MemberAlarms {
+                node: *node,
+                age_ms: now_ms.saturating_sub(*at_ms),
+                alarms: alarms.to_vec(),
+            })
+            .collect()
     }
 
     pub fn is_quarantined(&self, node: NodeId) -> bool {

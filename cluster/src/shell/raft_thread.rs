@@ -1,24 +1,24 @@
-//! The raft thread. It repeatedly takes all queued input and runs a turn of [`Turns`]. It is the only writer
+//! The raft thread. It repeatedly takes all queued input and runs a turn of [`TurnRunner`]. It is the only writer
 //! of the log and of `identity`. `core::turn` defines the steps of a turn.
 
 use super::{
     fatal::EXIT_IO,
-    hub::{APPEND_BOUNDS_US, Hub, RaftFacts},
-    snapshots::Copies,
+    hub::{APPEND_BOUNDS_US, Hub, RaftStatus},
+    snapshots::Snapshots,
     system,
 };
 use crate::{
     api::StampError,
     core::{
-        change::Known,
-        clock::Verdict,
+        change::PeerInfo,
+        clock::ClockCheck,
         driver::Driver,
         event::{Install, Persist},
-        log_view::Unreadable,
+        log_view::LogReadError,
         retention::Retention,
         steps,
         table::Table,
-        turn::{self, Action, Shell, Turns},
+        turn::{self, Action, Shell, TurnRunner},
     },
     status::NodePhase,
     transport::Transport,
@@ -37,14 +37,14 @@ use std::{
 };
 
 pub struct RaftThread {
-    pub turns: Turns,
-    pub hands: Hands,
+    pub turns: TurnRunner,
+    pub shell: ThreadShell,
     /// Set when raft panics because it could not read the log.
-    pub unreadable: Unreadable,
+    pub unreadable: LogReadError,
 }
 
 /// The production `Shell` of the raft thread: its stores, the shared hub and the transport.
-pub struct Hands {
+pub struct ThreadShell {
     pub hub: Arc<Hub>,
     pub log: LogStore,
     pub identity: Identity,
@@ -65,23 +65,23 @@ impl RaftThread {
                 None => resume_unwind(panic),
             },
         }
-        let hub = &self.hands.hub;
+        let hub = &self.shell.hub;
         for event in hub.inbox.close() {
-            hub.answer_unseen(event);
+            hub.reject_event(event);
         }
     }
 
     fn end(&self, error: &StorageError) {
-        let hub = &self.hands.hub;
-        match turn::ended(error) {
+        let hub = &self.shell.hub;
+        match turn::quarantine_for(error) {
             Some(why) => hub.quarantine(&why.reason, &why.remedy),
             None => hub.fatal.exit(EXIT_IO, &format!("raft thread: {error}")),
         }
     }
 
     fn turns(&mut self) -> Result<(), StorageError> {
-        let Self { turns, hands, .. } = self;
-        let hub = hands.hub.clone();
+        let Self { turns, shell, .. } = self;
+        let hub = shell.hub.clone();
         let tick = hub.settings.raft.tick;
         let mut next_tick = system::monotonic() + tick;
         let mut spare = Vec::new();
@@ -96,9 +96,9 @@ impl RaftThread {
                 next_tick = now + tick;
             }
             hub.count.turns.fetch_add(1, Relaxed);
-            let mut append = turns.begin(hands, &mut taken, ticks, hub.ms_of(now))?;
+            let mut append = turns.begin(shell, &mut taken, ticks, hub.ms_of(now))?;
             while let Some(due) = append {
-                append = turns.go_on(hands, due)?;
+                append = turns.resume(shell, due)?;
             }
             if taken.stop {
                 return Ok(());
@@ -108,7 +108,7 @@ impl RaftThread {
     }
 }
 
-impl Hands {
+impl ThreadShell {
     /// Runs a disk operation under the watchdog.
     fn timed<T>(&mut self, work: impl FnOnce(&mut Self) -> T) -> T {
         self.hub.disk_busy_since_ms.store(self.hub.now_ms(), Release);
@@ -118,7 +118,7 @@ impl Hands {
     }
 }
 
-impl Shell for Hands {
+impl Shell for ThreadShell {
     fn now_ms(&self) -> u64 {
         self.hub.now_ms()
     }
@@ -131,19 +131,19 @@ impl Shell for Hands {
         self.hub.stamp(replicated_ms)
     }
 
-    fn look_at_clocks(&mut self) -> Verdict {
-        self.hub.look_at_clocks()
+    fn check_clocks(&mut self) -> ClockCheck {
+        self.hub.check_clocks()
     }
 
-    fn known(&self) -> Known {
-        self.hub.known()
+    fn peer_info(&self) -> PeerInfo {
+        self.hub.peer_info()
     }
 
-    fn own_level(&self) -> Option<u32> {
-        self.hub.own_level()
+    fn auto_level(&self) -> Option<u32> {
+        self.hub.auto_level()
     }
 
-    fn kept(&self) -> (Retention, Vec<u64>) {
+    fn retention(&self) -> (Retention, Vec<u64>) {
         (self.hub.settings.raft.retention(), self.hub.positions())
     }
 
@@ -176,18 +176,18 @@ impl Shell for Hands {
         install: Install,
         persist: Persist,
     ) -> Result<Option<Arc<MemberTable>>, SnapshotError> {
-        let Some((candidate, tell)) = self.hub.copies.claim(install.copy) else { return Ok(None) };
+        let Some((candidate, sender)) = self.hub.snapshots.claim(install.snapshot) else { return Ok(None) };
         let state = self.state.clone();
         let installed = self.timed(|this| {
             steps::install(candidate, &mut this.identity, &this.log, &mut state.lock(), persist)
         });
         // The sender may have disconnected.
-        let _ = tell.send(installed.as_ref().map(|_| ()).map_err(ToString::to_string));
+        let _ = sender.send(installed.as_ref().map(|_| ()).map_err(ToString::to_string));
         let table = installed?;
         let hub = &self.hub;
         tracing::info!(index = install.index, "a copy of another member's database was installed");
-        hub.copies.installed.fetch_add(1, Relaxed);
-        hub.copies.set_record(self.identity.record().clone());
+        hub.snapshots.installed.fetch_add(1, Relaxed);
+        hub.snapshots.set_record(self.identity.record().clone());
         hub.apply.installed();
         for listener in hub.listeners.read().iter() {
             listener.installed(install.index);
@@ -205,7 +205,7 @@ impl Shell for Hands {
             Action::Pinned => {
                 hub.members.lock().set_pinned();
                 tracing::info!("the incarnations of all members are pinned");
-                hub.serving();
+                hub.set_serving();
             }
             Action::Send(messages) => self.transport.send(messages),
             Action::Apply(watermark) => hub.apply.raise(watermark),
@@ -213,9 +213,9 @@ impl Shell for Hands {
             Action::Reply(reply) => hub.reply(reply),
             Action::Members(table) => hub.set_table(table),
             Action::Configured(configured) => hub.apply.configured(configured),
-            Action::TakeCopy => Copies::take(hub),
-            Action::SendCopy(message) => Copies::send(hub, message),
-            Action::DropCopy => hub.copies.drop_copy(),
+            Action::TakeSnapshot => Snapshots::take(hub),
+            Action::SendSnapshot(message) => Snapshots::send(hub, message),
+            Action::DropSnapshot => hub.snapshots.drop_snapshot(),
             Action::Quarantine(why) => hub.quarantine(&why.reason, &why.remedy),
             Action::Push(event) => hub.push(event),
             Action::Count(count) => {
@@ -230,7 +230,7 @@ impl Shell for Hands {
     fn publish(&mut self, driver: &Driver) {
         self.transport.set_spare(&driver.spare());
         if !matches!(*self.hub.phase.borrow(), NodePhase::Quarantined { .. }) {
-            *self.hub.facts.lock() = RaftFacts {
+            *self.hub.raft_status.lock() = RaftStatus {
                 leader: driver.leader(),
                 commit: driver.watermark(),
                 last_index: driver.last_index(),

@@ -13,13 +13,16 @@ use crate::{
     core::{event::Event, steps},
     settings::level,
     status::REMEDY_REBUILD,
-    transport::{CopyLimits, SnapshotSink},
+    transport::{SnapshotLimits, SnapshotSink},
 };
 use bytes::Bytes;
 use okno_storage::{
     error::StorageError,
     identity::IdentityRecord,
-    snapshot::{self, Candidate, CopyOf, Home, Put, Receiver, SnapshotError, Source, Wanted},
+    snapshot::{
+        self, Candidate, ChunkPosition, ChunkResult, DatabaseHome, Receiver, SnapshotError, SnapshotOrigin,
+        Source,
+    },
 };
 use parking_lot::Mutex;
 use prost_raft::Message as _;
@@ -34,17 +37,17 @@ use std::{
 use tokio::sync::oneshot;
 
 /// The result of a received snapshot: `Ok` if it was installed, or the reason why not.
-pub type Verdict = Result<(), String>;
+pub type InstallResult = Result<(), String>;
 
-pub struct Copies {
+pub struct Snapshots {
     /// The location of the databases. If `None`, the node neither takes nor installs snapshots, as in tests
     /// or with unusable data.
-    home: Option<Arc<dyn Home>>,
+    home: Option<Arc<dyn DatabaseHome>>,
     /// A copy of the identity record, which names the cluster that this node's snapshots belong to.
     record: Mutex<Arc<IdentityRecord>>,
     source: Mutex<Option<Arc<dyn Source>>>,
     /// Verified snapshots that raft has not accepted or rejected yet, by number.
-    candidates: Mutex<BTreeMap<u64, (Candidate, oneshot::Sender<Verdict>)>>,
+    candidates: Mutex<BTreeMap<u64, (Candidate, oneshot::Sender<InstallResult>)>>,
     receiving: AtomicBool,
     next: AtomicU64,
     pub taken: AtomicU64,
@@ -54,8 +57,8 @@ pub struct Copies {
     pub refused: AtomicU64,
 }
 
-impl Copies {
-    pub fn new(home: Option<Arc<dyn Home>>, record: IdentityRecord) -> Self {
+impl Snapshots {
+    pub fn new(home: Option<Arc<dyn DatabaseHome>>, record: IdentityRecord) -> Self {
         Self {
             home,
             record: Mutex::new(Arc::new(record)),
@@ -80,95 +83,95 @@ impl Copies {
         *self.record.lock() = Arc::new(record);
     }
 
-    /// Takes a snapshot on a new thread and reports the result with [`Event::Copied`].
+    /// Takes a snapshot on a new thread and reports the result with [`Event::SnapshotTaken`].
     pub fn take(hub: &Arc<Hub>) {
         let own = hub.clone();
         let taking = std::thread::Builder::new().name("okno-copy".into()).spawn(move || {
             let hub = own;
-            let of = CopyOf::new(&hub.copies.record());
+            let of = SnapshotOrigin::new(&hub.snapshots.record());
             // Limit reading to the sending rate, because the live database shares the disk.
-            let mut pace = Pace::new(hub.settings.raft.snapshot_bytes_per_second.0);
-            let mut go_on = |bytes| {
-                std::thread::sleep(pace.after(bytes));
+            let mut limit = RateLimit::new(hub.settings.raft.snapshot_bytes_per_second.0);
+            let mut keep_going = |bytes| {
+                std::thread::sleep(limit.delay_for(bytes));
                 !hub.is_stopping()
             };
-            let taken = match &hub.copies.home {
-                Some(home) => home.take(&of, &mut go_on),
-                None => Err(SnapshotError::GivenUp),
+            let taken = match &hub.snapshots.home {
+                Some(home) => home.take(&of, &mut keep_going),
+                None => Err(SnapshotError::Aborted),
             };
-            let copied = taken.and_then(|source| Ok((steps::copy_facts(source.manifest())?, source)));
-            match copied {
-                Ok((facts, source)) => {
+            let result = taken.and_then(|source| Ok((steps::snapshot_info(source.manifest())?, source)));
+            match result {
+                Ok((info, source)) => {
                     tracing::info!(
-                        index = facts.index,
+                        index = info.index,
                         bytes = source.manifest().total_bytes(),
                         "a copy is ready to be sent"
                     );
-                    hub.copies.taken.fetch_add(1, Relaxed);
-                    *hub.copies.source.lock() = Some(source);
-                    hub.push(Event::Copied(Some(facts)));
+                    hub.snapshots.taken.fetch_add(1, Relaxed);
+                    *hub.snapshots.source.lock() = Some(source);
+                    hub.push(Event::SnapshotTaken(Some(info)));
                 }
                 Err(SnapshotError::Storage(error @ (StorageError::Io { .. } | StorageError::Engine(_)))) => {
                     // The disk is full or failing. Raft and apply use the same disk and will find out which.
                     tracing::error!(%error, "no copy can be taken for a member that needs one");
-                    hub.push(Event::Copied(None));
+                    hub.push(Event::SnapshotTaken(None));
                 }
                 Err(SnapshotError::Storage(error @ StorageError::Corrupt { .. })) => {
                     // Taking a snapshot reads all data, so it can be the first to find corruption.
-                    hub.push(Event::Copied(None));
+                    hub.push(Event::SnapshotTaken(None));
                     hub.quarantine(&format!("taking a copy found damage: {error}"), REMEDY_REBUILD);
                 }
                 Err(error) => {
                     tracing::warn!(%error, "no copy was taken");
-                    hub.push(Event::Copied(None));
+                    hub.push(Event::SnapshotTaken(None));
                 }
             }
         });
         if let Err(error) = taking {
             tracing::error!(%error, "no thread to take a copy");
-            hub.push(Event::Copied(None));
+            hub.push(Event::SnapshotTaken(None));
         }
     }
 
-    pub fn drop_copy(&self) {
+    pub fn drop_snapshot(&self) {
         *self.source.lock() = None;
     }
 
-    /// Sends the snapshot that raft's message names and reports the result with [`Event::Sent`].
+    /// Sends the snapshot that raft's message names and reports the result with [`Event::SnapshotSent`].
     pub fn send(hub: &Arc<Hub>, message: Message) {
         let to = message.to;
         let index = message.get_snapshot().get_metadata().index;
-        let source = hub.copies.source.lock().clone().filter(|s| s.manifest().index == index);
+        let source = hub.snapshots.source.lock().clone().filter(|s| s.manifest().index == index);
         let transport = hub.transport.get().cloned();
         let (Some(source), Some(transport)) = (source, transport) else {
-            return hub.push(Event::Sent { to, installed: false });
+            return hub.push(Event::SnapshotSent { to, installed: false });
         };
-        let limits = CopyLimits { bytes_per_second: hub.settings.raft.snapshot_bytes_per_second.0 };
-        let sending = transport.send_copy(to, source, message.encode_to_vec().into(), limits);
+        let limits = SnapshotLimits { bytes_per_second: hub.settings.raft.snapshot_bytes_per_second.0 };
+        let sending = transport.send_snapshot(to, source, message.encode_to_vec().into(), limits);
         let own = hub.clone();
         hub.runtime.spawn(async move {
             let result = sending.await;
-            let count = if result.is_ok() { &own.copies.sent } else { &own.copies.sent_failed };
+            let count = if result.is_ok() { &own.snapshots.sent } else { &own.snapshots.sent_failed };
             count.fetch_add(1, Relaxed);
             match &result {
                 Ok(()) => tracing::info!(to, index, "a copy was sent and installed"),
                 Err(why) => tracing::warn!(to, index, %why, "a copy was not installed"),
             }
-            own.push(Event::Sent { to, installed: result.is_ok() });
+            own.push(Event::SnapshotSent { to, installed: result.is_ok() });
         });
     }
 
     /// Takes a staged snapshot for installation.
-    pub fn claim(&self, copy: u64) -> Option<(Candidate, oneshot::Sender<Verdict>)> {
-        self.candidates.lock().remove(&copy)
+    pub fn claim(&self, number: u64) -> Option<(Candidate, oneshot::Sender<InstallResult>)> {
+        self.candidates.lock().remove(&number)
     }
 
     /// Deletes a staged snapshot that raft does not need, and notifies its sender.
-    pub fn discard(&self, copy: u64) {
-        if let Some((candidate, tell)) = self.claim(copy) {
+    pub fn discard(&self, number: u64) {
+        if let Some((candidate, sender)) = self.claim(number) {
             drop(candidate);
             self.refused.fetch_add(1, Relaxed);
-            let _ = tell.send(Err("raft has no need of it".into()));
+            let _ = sender.send(Err("raft has no need of it".into()));
         }
     }
 
@@ -179,22 +182,22 @@ impl Copies {
         manifest: &[u8],
         message: &[u8],
     ) -> Result<Box<dyn SnapshotSink>, String> {
-        let home = hub.copies.home.clone().ok_or("this node takes no copies")?;
+        let home = hub.snapshots.home.clone().ok_or("this node takes no copies")?;
         let message = Message::decode(message).map_err(|_| "raft's message is malformed")?;
-        let manifest = steps::offered(from, manifest, &message)?;
+        let manifest = steps::check_offer(from, manifest, &message)?;
         let (applied, _) = hub.reader.applied();
-        if let Err(why) = snapshot::check(&manifest, &hub.copies.record(), applied, level::known()) {
+        if let Err(why) = snapshot::check(&manifest, &hub.snapshots.record(), applied, level::known()) {
             if matches!(why, SnapshotError::Old { .. }) {
-                hub.push(Event::NotNeeded { from, message: Box::new(message) });
+                hub.push(Event::SnapshotNotNeeded { from, message: Box::new(message) });
             }
             return Err(why.to_string());
         }
-        if hub.copies.receiving.swap(true, AcqRel) {
+        if hub.snapshots.receiving.swap(true, AcqRel) {
             return Err("another copy is being received".into());
         }
         let busy = Receiving(hub.clone());
         // The previous sender may have disconnected before raft decided on its snapshot.
-        if !hub.copies.candidates.lock().is_empty() {
+        if !hub.snapshots.candidates.lock().is_empty() {
             return Err("a copy that was received is not judged yet".into());
         }
         let place = home.incoming().map_err(|e| busy.fail(e.into()))?;
@@ -220,57 +223,57 @@ impl Receiving {
 
 impl Drop for Receiving {
     fn drop(&mut self) {
-        self.0.copies.receiving.store(false, Release);
+        self.0.snapshots.receiving.store(false, Release);
     }
 }
 
 struct Sink {
     busy: Receiving,
-    home: Arc<dyn Home>,
+    home: Arc<dyn DatabaseHome>,
     from: NodeId,
     message: Message,
     receiver: Option<Receiver>,
 }
 
 impl SnapshotSink for Sink {
-    fn wanted(&self) -> Option<Wanted> {
+    fn wanted(&self) -> Option<ChunkPosition> {
         self.receiver.as_ref().and_then(Receiver::wanted)
     }
 
-    fn put(&mut self, at: Wanted, data: &Bytes, crc: u32) -> Result<Option<String>, String> {
+    fn put(&mut self, at: ChunkPosition, data: &Bytes, crc: u32) -> Result<Option<String>, String> {
         let Some(receiver) = &mut self.receiver else { return Err("the copy is complete".into()) };
         match receiver.put(at, data, crc) {
-            Ok(Put::Taken) => Ok(None),
-            Ok(Put::Refused(why) | Put::Damaged(why)) => Ok(Some(why)),
+            Ok(ChunkResult::Taken) => Ok(None),
+            Ok(ChunkResult::Refused(why) | ChunkResult::Damaged(why)) => Ok(Some(why)),
             Err(error) => Err(self.busy.fail(error)),
         }
     }
 
-    fn finish(&mut self) -> Result<oneshot::Receiver<Verdict>, String> {
+    fn finish(&mut self) -> Result<oneshot::Receiver<InstallResult>, String> {
         let receiver = self.receiver.take().ok_or("the copy is complete")?;
         let candidate = self.home.candidate(receiver).map_err(|e| self.busy.fail(e))?;
         let hub = &self.busy.0;
-        let (tell, hear) = oneshot::channel();
-        let copy = hub.copies.next.fetch_add(1, Relaxed);
-        hub.copies.candidates.lock().insert(copy, (candidate, tell));
+        let (sender, result_rx) = oneshot::channel();
+        let number = hub.snapshots.next.fetch_add(1, Relaxed);
+        hub.snapshots.candidates.lock().insert(number, (candidate, sender));
         let message = Box::new(std::mem::take(&mut self.message));
-        hub.push(Event::Received { from: self.from, message, copy });
-        Ok(hear)
+        hub.push(Event::SnapshotReceived { from: self.from, message, snapshot: number });
+        Ok(result_rx)
     }
 }
 
 /// A rate limit in bytes per second, enforced by sleeping. 0 means no limit.
-pub struct Pace {
+pub struct RateLimit {
     per_second: u64,
 }
 
-impl Pace {
+impl RateLimit {
     pub fn new(per_second: u64) -> Self {
         Self { per_second }
     }
 
     /// Returns how long to sleep after transferring `bytes`.
-    pub fn after(&mut self, bytes: u64) -> std::time::Duration {
+    pub fn delay_for(&mut self, bytes: u64) -> std::time::Duration {
         let micros = bytes.saturating_mul(1_000_000).checked_div(self.per_second).unwrap_or(0);
         std::time::Duration::from_micros(micros)
     }

@@ -8,21 +8,21 @@ use std::{
     time::Duration,
 };
 
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// A longer gap between two checks means that the whole process was suspended.
-const STOOD_STILL_MS: u64 = 2_000;
+const SUSPENDED_MS: u64 = 2_000;
 
 pub fn run(hub: &Arc<Hub>) {
     let limit = u64::try_from(hub.settings.disk_hung.as_millis()).unwrap_or(u64::MAX);
-    let (mut looked, mut awake_since) = (hub.now_ms(), 0);
+    let (mut polled, mut awake_since) = (hub.now_ms(), 0);
     while !hub.stopped.load(Acquire) {
-        std::thread::sleep(LOOK_EVERY);
+        std::thread::sleep(POLL_INTERVAL);
         let now = hub.now_ms();
         // The whole process was suspended (SIGSTOP, a paused VM), so restart the disk's timeout.
-        if now.saturating_sub(looked) > STOOD_STILL_MS {
+        if now.saturating_sub(polled) > SUSPENDED_MS {
             awake_since = now;
         }
-        looked = now;
+        polled = now;
         let since = hub.disk_busy_since_ms.load(Acquire);
         if since != 0 && now.saturating_sub(since.max(awake_since)) > limit {
             hub.close_table(Unknown::DiskHung);

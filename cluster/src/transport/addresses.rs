@@ -11,9 +11,9 @@ struct State {
 }
 
 #[derive(Debug)]
-pub struct Places(Mutex<State>);
+pub struct PeerAddresses(Mutex<State>);
 
-impl Places {
+impl PeerAddresses {
     /// Creates the rotation. `all` must not be empty, and the likeliest address comes first.
     pub fn new(all: Vec<String>) -> Self {
         debug_assert!(!all.is_empty(), "a peer is somewhere");
@@ -29,13 +29,13 @@ impl Places {
     }
 
     /// Returns the address to try next.
-    pub fn now(&self) -> String {
+    pub fn current(&self) -> String {
         let state = self.0.lock();
         state.all.get(state.at).cloned().unwrap_or_default()
     }
 
     /// Records that the peer did not respond at `address`, and moves on to the next one.
-    pub fn not_at(&self, address: &str) {
+    pub fn mark_failed(&self, address: &str) {
         let mut state = self.0.lock();
         if state.all.get(state.at).is_some_and(|at| at == address) {
             state.at = (state.at + 1) % state.all.len();
@@ -50,16 +50,16 @@ mod tests {
     #[test]
     fn addresses_are_tried_in_turn_and_anew_when_they_change() {
         let all = |text: &str| text.split(' ').map(str::to_owned).collect::<Vec<_>>();
-        let places = Places::new(all("a b"));
-        places.not_at("a");
-        assert_eq!(places.now(), "b");
-        places.set(all("a b"));
-        places.not_at("a");
-        assert_eq!(places.now(), "b", "nothing has changed, and nobody was at b");
-        places.not_at("b");
-        assert_eq!(places.now(), "a");
-        places.not_at("a");
-        places.set(all("c b"));
-        assert_eq!(places.now(), "c");
+        let addresses = PeerAddresses::new(all("a b"));
+        addresses.mark_failed("a");
+        assert_eq!(addresses.current(), "b");
+        addresses.set(all("a b"));
+        addresses.mark_failed("a");
+        assert_eq!(addresses.current(), "b", "nothing has changed, and nobody was at b");
+        addresses.mark_failed("b");
+        assert_eq!(addresses.current(), "a");
+        addresses.mark_failed("a");
+        addresses.set(all("c b"));
+        assert_eq!(addresses.current(), "c");
     }
 }

@@ -1,11 +1,12 @@
 //! The gRPC peer transport (`okno.peer.v1.PeerService`), with one stream per ordered pair of members.
 
 use super::{
-    ConnectError, CopyLimits, ForwardError, Gossip, Inlet, PeerConnector, PeerIdentity, Refusal, Transport,
-    addresses::Places,
+    ConnectError, ForwardError, Gossip, Inlet, PeerConnector, PeerIdentity, Refusal, SnapshotLimits,
+    Transport,
+    addresses::PeerAddresses,
     link::{Link, refused},
     queue::{PeerQueue, ReplyQueue},
-    snapshot::{self, Sending},
+    snapshot::{self, SnapshotSender},
     wire,
 };
 use crate::{
@@ -51,7 +52,7 @@ const KEEP_ALIVE: Duration = Duration::from_secs(1);
 
 /// The outbound link to one peer.
 struct Peer {
-    places: Arc<Places>,
+    addresses_to_try: Arc<PeerAddresses>,
     queue: Arc<PeerQueue>,
     stop: CancellationToken,
 }
@@ -75,8 +76,11 @@ impl GrpcTransport {
         inlet: Arc<dyn Inlet>,
     ) -> (Arc<Self>, PeerService) {
         let stop = CancellationToken::new();
-        let endpoint =
-            PeerEndpoint { inlet: inlet.clone(), stop: stop.clone(), in_hand: Arc::new(AtomicUsize::new(0)) };
+        let endpoint = PeerEndpoint {
+            inlet: inlet.clone(),
+            stop: stop.clone(),
+            in_flight: Arc::new(AtomicUsize::new(0)),
+        };
         let service = PeerServiceServer::new(endpoint)
             .max_decoding_message_size(FRAME_RECEIVE_MAX)
             .max_encoding_message_size(FRAME_RECEIVE_MAX);
@@ -136,7 +140,7 @@ impl Transport for GrpcTransport {
             match tokio::time::timeout_at(deadline.into(), answer).await {
                 Ok(Ok(result)) => result,
                 Ok(Err(_)) => Err(ForwardError::Unknown),
-                Err(_) => Err(queue.give_up(id)),
+                Err(_) => Err(queue.abandon(id)),
             }
         }
         .boxed()
@@ -159,36 +163,36 @@ impl Transport for GrpcTransport {
                 continue;
             }
             if let Some(peer) = peers.get(&node) {
-                peer.places.set(addresses);
+                peer.addresses_to_try.set(addresses);
                 continue;
             }
-            let places = Arc::new(Places::new(addresses));
+            let addresses_to_try = Arc::new(PeerAddresses::new(addresses));
             let (queue, stop) = (Arc::new(PeerQueue::default()), self.stop.child_token());
             let link = Link {
                 node,
-                places: places.clone(),
+                addresses: addresses_to_try.clone(),
                 connector: self.connector.clone(),
                 inlet: self.inlet.clone(),
                 queue: queue.clone(),
                 stop: stop.clone(),
             };
             self.runtime.spawn(link.run());
-            peers.insert(node, Peer { places, queue, stop });
+            peers.insert(node, Peer { addresses_to_try, queue, stop });
         }
     }
 
-    fn send_copy(
+    fn send_snapshot(
         &self,
         to: NodeId,
         source: Arc<dyn Source>,
         message: Bytes,
-        limits: CopyLimits,
+        limits: SnapshotLimits,
     ) -> BoxFuture<'static, Result<(), String>> {
-        let Some(address) = self.peers.read().get(&to).map(|p| p.places.now()) else {
+        let Some(address) = self.peers.read().get(&to).map(|p| p.addresses_to_try.current()) else {
             return futures::future::ready(Err("no such peer".to_owned())).boxed();
         };
         let (connector, inlet) = (self.connector.clone(), self.inlet.clone());
-        let sending = Sending { to, address, connector, inlet, source, message, limits };
+        let sending = SnapshotSender { to, address, connector, inlet, source, message, limits };
         let stop = self.stop.clone();
         async move {
             stop.run_until_cancelled(sending.run()).await.unwrap_or_else(|| Err("the node is closing".into()))
@@ -196,7 +200,7 @@ impl Transport for GrpcTransport {
         .boxed()
     }
 
-    fn reach(&self, node: NodeId, address: String) -> BoxFuture<'static, Result<(), ConnectError>> {
+    fn probe(&self, node: NodeId, address: String) -> BoxFuture<'static, Result<(), ConnectError>> {
         let connector = self.connector.clone();
         async move {
             match timeout(HANDSHAKE, connector.connect(node, &address)).await {
@@ -215,7 +219,7 @@ impl Transport for GrpcTransport {
         self.stop.cancel();
     }
 
-    fn figures(&self) -> Vec<(&'static str, f64)> {
+    fn metrics(&self) -> Vec<(&'static str, f64)> {
         let sum =
             |of: fn(&PeerQueue) -> u64| self.peers.read().values().map(|p| of(&p.queue)).sum::<u64>() as f64;
         vec![
@@ -232,7 +236,7 @@ pub struct PeerEndpoint {
     inlet: Arc<dyn Inlet>,
     stop: CancellationToken,
     /// The number of forwarded calls being executed, across all links.
-    in_hand: Arc<AtomicUsize>,
+    in_flight: Arc<AtomicUsize>,
 }
 
 #[tonic::async_trait]
@@ -247,8 +251,8 @@ impl Rpc for PeerEndpoint {
         let Some(certificate) = request.extensions().get::<PeerIdentity>().cloned() else {
             return Err(refused(&Refusal::Certificate("none".into())));
         };
-        let answers = snapshot::receive(self.inlet.clone(), certificate, request.into_inner()).await?;
-        Ok(Response::new(answers))
+        let responses = snapshot::receive(self.inlet.clone(), certificate, request.into_inner()).await?;
+        Ok(Response::new(responses))
     }
 
     async fn link(
@@ -269,14 +273,14 @@ impl Rpc for PeerEndpoint {
             .and_then(|frame| frame.hello)
             .ok_or_else(|| refuse(Refusal::Malformed("no hello")))?;
         let hello = wire::hello_in(&first).map_err(refuse)?;
-        self.inlet.greet(&hello, &certificate).map_err(refuse)?;
+        self.inlet.on_hello(&hello, &certificate).map_err(refuse)?;
         let replies = Arc::new(ReplyQueue::default());
         let reader = Reader {
             from: hello.node,
             incarnation: hello.incarnation,
             inlet: self.inlet.clone(),
             replies: replies.clone(),
-            in_hand: self.in_hand.clone(),
+            in_flight: self.in_flight.clone(),
         };
         let stop = self.stop.clone();
         tokio::spawn(async move {
@@ -290,7 +294,7 @@ impl Rpc for PeerEndpoint {
             hello: Some(wire::hello_out(&self.inlet.hello(hello.node))),
             ..LinkResponse::default()
         };
-        let answers = futures::stream::unfold((Some(ours), replies), |(first, replies)| async move {
+        let responses = futures::stream::unfold((Some(ours), replies), |(first, replies)| async move {
             if let Some(hello) = first {
                 return Some((Ok(hello), (None, replies)));
             }
@@ -299,7 +303,7 @@ impl Rpc for PeerEndpoint {
             let waiting = replies.take()?;
             Some((Ok(LinkResponse { hello: None, replies: waiting }), (None, replies)))
         });
-        Ok(Response::new(answers.boxed()))
+        Ok(Response::new(responses.boxed()))
     }
 }
 
@@ -309,7 +313,7 @@ struct Reader {
     incarnation: Uuid,
     inlet: Arc<dyn Inlet>,
     replies: Arc<ReplyQueue>,
-    in_hand: Arc<AtomicUsize>,
+    in_flight: Arc<AtomicUsize>,
 }
 
 /// A guard that releases a forwarded call's slot, even if its handler panics.
@@ -330,14 +334,14 @@ impl Reader {
                 .map_err(|_| Status::deadline_exceeded("the peer is silent"))??;
             let Some(frame) = frame else { return Ok(()) };
             if std::mem::take(&mut first) {
-                self.inlet.taken(self.from, self.incarnation);
+                self.inlet.on_accepted(self.from, self.incarnation);
             }
             if !frame.raft.is_empty() {
                 let messages = wire::messages_in(&frame.raft).map_err(|r| refused(&r))?;
                 self.inlet.messages(self.from, messages);
             }
             for forward in frame.forwards {
-                self.take_forward(forward.id, forward.payload);
+                self.handle_forward(forward.id, forward.payload);
             }
             if let Some(gossip) = &frame.gossip {
                 self.inlet.gossip(self.from, wire::gossip_in(gossip)).map_err(|r| refused(&r))?;
@@ -345,9 +349,9 @@ impl Reader {
         }
     }
 
-    fn take_forward(&self, id: u64, payload: Bytes) {
-        let slot = Slot(self.in_hand.clone());
-        if self.in_hand.fetch_add(1, Relaxed) >= FORWARDS_MAX {
+    fn handle_forward(&self, id: u64, payload: Bytes) {
+        let slot = Slot(self.in_flight.clone());
+        if self.in_flight.fetch_add(1, Relaxed) >= FORWARDS_MAX {
             return self.replies.push(id, Err(super::ForwardRefusal::Full));
         }
         match self.inlet.forward(self.from, payload) {

@@ -1,7 +1,7 @@
 //! The outbound stream to one peer. It connects, performs the handshake, sends frames, and reconnects after a
 //! failure.
 
-use super::{Inlet, PeerConnector, Refusal, addresses::Places, queue::PeerQueue, wire};
+use super::{Inlet, PeerConnector, Refusal, addresses::PeerAddresses, queue::PeerQueue, wire};
 use crate::{
     api::NodeId,
     settings::{FRAME_BYTES_MAX, FRAME_RECEIVE_MAX},
@@ -35,7 +35,7 @@ const SILENCE: Duration = Duration::from_secs(5);
 
 pub struct Link {
     pub node: NodeId,
-    pub places: Arc<Places>,
+    pub addresses: Arc<PeerAddresses>,
     pub connector: Arc<dyn PeerConnector>,
     pub inlet: Arc<dyn Inlet>,
     pub queue: Arc<PeerQueue>,
@@ -48,19 +48,19 @@ impl Link {
         // This completes only when the link is stopped.
         let _ = self
             .stop
-            .run_until_cancelled(futures::future::join(self.keep(), self.queue.end_lingering()))
+            .run_until_cancelled(futures::future::join(self.maintain(), self.queue.run_linger_timer()))
             .await;
         self.queue.close();
     }
 
-    async fn keep(&self) {
+    async fn maintain(&self) {
         let mut backoff = Backoff::new(RETRY_FIRST, RETRY_LAST);
         // The last error logged for each address, to avoid repeating it while they are tried in turn.
-        let mut said = BTreeMap::new();
+        let mut logged = BTreeMap::new();
         for number in 1.. {
             let began = Instant::now();
-            let address = self.places.now();
-            let why = match self.carry(number, &address).await {
+            let address = self.addresses.current();
+            let why = match self.run_connection(number, &address).await {
                 Ok(()) => "the other side ended the stream".to_owned(),
                 Err(status) => format!("{:?}: {}", status.code(), status.message()),
             };
@@ -69,13 +69,13 @@ impl Link {
             self.inlet.unreachable(self.node);
             if was_up {
                 tracing::warn!(node = self.node, %why, "link to peer lost");
-                said.clear();
+                logged.clear();
             } else {
-                if said.get(&address) != Some(&why) {
+                if logged.get(&address) != Some(&why) {
                     tracing::warn!(node = self.node, address, %why, "no link to peer");
-                    said.insert(address.clone(), why);
+                    logged.insert(address.clone(), why);
                 }
-                self.places.not_at(&address);
+                self.addresses.mark_failed(&address);
             }
             if began.elapsed() > SILENCE {
                 backoff.reset();
@@ -87,7 +87,7 @@ impl Link {
     }
 
     /// Runs one connection, from the handshake until it ends.
-    async fn carry(&self, number: u64, address: &str) -> Result<(), Status> {
+    async fn run_connection(&self, number: u64, address: &str) -> Result<(), Status> {
         let connecting = self.connector.connect(self.node, address);
         let channel = match timeout(HANDSHAKE, connecting).await {
             Ok(Ok(channel)) => channel,
@@ -102,27 +102,27 @@ impl Link {
             ..LinkRequest::default()
         };
         let frames = frames(self.queue.clone(), self.inlet.clone(), number, hello);
-        let answered = within(HANDSHAKE, client.link(Frames(frames))).await?;
-        if let Err(status) = &answered
+        let response = within(HANDSHAKE, client.link(Frames(frames))).await?;
+        if let Err(status) = &response
             && let Some(refusal) = status.metadata().get(REFUSAL)
         {
             if refusal == REFUSAL_INCARNATION {
-                self.inlet.disowned(self.node);
+                self.inlet.on_rejected(self.node);
             } else if refusal == REFUSAL_REMOVED {
                 self.inlet.removed(self.node);
             }
         }
-        let mut answers = answered?.into_inner();
-        let first = within(HANDSHAKE, answers.message()).await??;
+        let mut responses = response?.into_inner();
+        let first = within(HANDSHAKE, responses.message()).await??;
         let theirs = first.and_then(|f| f.hello).ok_or_else(|| refused(&Refusal::Malformed("no hello")))?;
         let theirs = wire::hello_in(&theirs).map_err(|r| refused(&r))?;
         if theirs.node != self.node {
             return Err(refused(&Refusal::UnknownNode(theirs.node)));
         }
-        self.inlet.answered(&theirs).map_err(|r| refused(&r))?;
+        self.inlet.on_hello_reply(&theirs).map_err(|r| refused(&r))?;
         self.queue.up(number);
         tracing::info!(node = self.node, "link to peer is up");
-        while let Some(frame) = within(SILENCE, answers.message()).await?? {
+        while let Some(frame) = within(SILENCE, responses.message()).await?? {
             for reply in frame.replies {
                 self.queue.answer(reply);
             }
@@ -160,10 +160,10 @@ fn frames(
 }
 
 /// The error text for a silent peer.
-pub const NOT_HEARD: &str = "the peer is silent";
+pub const PEER_SILENT: &str = "the peer is silent";
 
 pub async fn within<T>(limit: Duration, what: impl Future<Output = T>) -> Result<T, Status> {
-    timeout(limit, what).await.map_err(|_| Status::deadline_exceeded(NOT_HEARD))
+    timeout(limit, what).await.map_err(|_| Status::deadline_exceeded(PEER_SILENT))
 }
 
 /// The metadata key of a handshake refusal on which the peer must act, and its value for a wrong incarnation.
@@ -181,13 +181,13 @@ pub fn refused(refusal: &Refusal) -> Status {
         _ => Code::FailedPrecondition,
     };
     let mut status = Status::new(code, refusal.to_string());
-    let told = match refusal {
+    let reason = match refusal {
         Refusal::Incarnation(_) => Some(REFUSAL_INCARNATION),
         Refusal::Removed(_) => Some(REFUSAL_REMOVED),
         _ => None,
     };
-    if let Some(told) = told {
-        status.metadata_mut().insert(REFUSAL, MetadataValue::from_static(told));
+    if let Some(reason) = reason {
+        status.metadata_mut().insert(REFUSAL, MetadataValue::from_static(reason));
     }
     status
 }

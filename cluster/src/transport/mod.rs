@@ -14,7 +14,7 @@ pub mod wire;
 use crate::{api::NodeId, status::MemberAlarm};
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use okno_storage::snapshot::{Source, Wanted};
+use okno_storage::snapshot::{ChunkPosition, Source};
 use raft::eraftpb::Message;
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
@@ -114,8 +114,8 @@ pub struct Gossip {
     /// The sender's wall clock, set by the transport when the frame is sent.
     pub clock_ms: i64,
     pub applied: u64,
-    pub chains: Vec<crate::status::Point>,
-    pub digest: Option<crate::status::Point>,
+    pub chains: Vec<crate::status::HashPoint>,
+    pub digest: Option<crate::status::HashPoint>,
     pub quarantined: bool,
     pub pinned: bool,
     /// The sender's alarms.
@@ -131,7 +131,7 @@ pub enum ForwardRefusal {
 
 /// The limits for sending a snapshot.
 #[derive(Debug, Clone, Copy)]
-pub struct CopyLimits {
+pub struct SnapshotLimits {
     /// The rate limit. 0 means unlimited.
     pub bytes_per_second: u64,
 }
@@ -139,10 +139,10 @@ pub struct CopyLimits {
 /// Receives the files of an incoming snapshot. Its methods block, so call them on a dedicated thread.
 pub trait SnapshotSink: Send {
     /// Returns the position of the next byte needed, or `None` if the snapshot is complete.
-    fn wanted(&self) -> Option<Wanted>;
+    fn wanted(&self) -> Option<ChunkPosition>;
     /// Writes a chunk. `Ok(Some(reason))` means that it was rejected, and [`SnapshotSink::wanted`] shows what
     /// to send next. `Err` aborts the transfer.
-    fn put(&mut self, at: Wanted, data: &Bytes, crc: u32) -> Result<Option<String>, String>;
+    fn put(&mut self, at: ChunkPosition, data: &Bytes, crc: u32) -> Result<Option<String>, String>;
     /// Verifies the complete snapshot and offers it to raft. The returned receiver yields the result of the
     /// installation.
     fn finish(&mut self) -> Result<oneshot::Receiver<Result<(), String>>, String>;
@@ -165,21 +165,21 @@ pub trait Transport: Send + Sync {
     /// Connects to exactly these nodes. Each has one or more `host:port` addresses, which are tried in order.
     fn set_peers(&self, peers: BTreeMap<NodeId, Vec<String>>);
     /// Checks that `node` responds at `address`. The error describes what was found instead.
-    fn reach(&self, node: NodeId, address: String) -> BoxFuture<'static, Result<(), ConnectError>>;
+    fn probe(&self, node: NodeId, address: String) -> BoxFuture<'static, Result<(), ConnectError>>;
     /// Sends a snapshot with its encoded raft message. Resolves to `Ok` once the receiver has installed it.
-    fn send_copy(
+    fn send_snapshot(
         &self,
         to: NodeId,
         source: Arc<dyn Source>,
         message: Bytes,
-        limits: CopyLimits,
+        limits: SnapshotLimits,
     ) -> BoxFuture<'static, Result<(), String>>;
     /// Returns true if the stream to `node` is up.
     fn connected(&self, node: NodeId) -> bool;
     /// Closes all streams permanently.
     fn close(&self);
     /// Returns the transport's counters as (name, value).
-    fn figures(&self) -> Vec<(&'static str, f64)>;
+    fn metrics(&self) -> Vec<(&'static str, f64)>;
 }
 
 /// The receiving side of a node, to which the transport delivers inbound traffic.
@@ -187,13 +187,13 @@ pub trait Inlet: Send + Sync {
     /// Builds this node's hello for the peer `to`.
     fn hello(&self, to: NodeId) -> Hello;
     /// Validates the hello of an inbound connection against its certificate and the known members.
-    fn greet(&self, hello: &Hello, certificate: &PeerIdentity) -> Result<(), Refusal>;
+    fn on_hello(&self, hello: &Hello, certificate: &PeerIdentity) -> Result<(), Refusal>;
     /// Validates a peer's reply to our hello, which implies that the peer accepted ours. The connector has
     /// already checked the certificate.
-    fn answered(&self, hello: &Hello) -> Result<(), Refusal>;
+    fn on_hello_reply(&self, hello: &Hello) -> Result<(), Refusal>;
     /// Reports that an inbound peer continued sending after our reply, which means that it accepted our
     /// hello.
-    fn taken(&self, by: NodeId, incarnation: Uuid);
+    fn on_accepted(&self, by: NodeId, incarnation: Uuid);
     fn messages(&self, from: NodeId, messages: Vec<Message>);
     /// Delivers a peer's gossip. `Err` means that the peer is no longer accepted and its link must end.
     fn gossip(&self, from: NodeId, gossip: Gossip) -> Result<(), Refusal>;
@@ -201,11 +201,11 @@ pub trait Inlet: Send + Sync {
     /// Reports that messages to `node` were dropped or that its stream ended.
     fn unreachable(&self, node: NodeId);
     /// Reports that a member rejects this node because it has pinned another incarnation of it.
-    fn disowned(&self, by: NodeId);
+    fn on_rejected(&self, by: NodeId);
     /// Reports that a member rejects this node because it was removed from the cluster.
     fn removed(&self, by: NodeId);
     /// Starts receiving a snapshot, given its encoded manifest and raft message.
-    fn receive_copy(
+    fn receive_snapshot(
         self: Arc<Self>,
         from: NodeId,
         manifest: &[u8],

@@ -95,7 +95,7 @@ impl PeerQueue {
     }
 
     /// Runs the linger timer, which flushes delayed messages. Never returns.
-    pub async fn end_lingering(&self) {
+    pub async fn run_linger_timer(&self) {
         loop {
             self.linger.notified().await;
             tokio::time::sleep(LINGER).await;
@@ -134,7 +134,7 @@ impl PeerQueue {
     }
 
     /// Abandons a call. Returns `NotSent` if it was still queued, and `Unknown` otherwise.
-    pub fn give_up(&self, id: u64) -> ForwardError {
+    pub fn abandon(&self, id: u64) -> ForwardError {
         let mut state = self.state.lock();
         if let Some(at) = state.forwards.iter().position(|f| f.0 == id) {
             state.forwards.remove(at);
@@ -304,9 +304,9 @@ mod tests {
         fn hello(&self, _: NodeId) -> Hello {
             unreachable!("not asked")
         }
-        fn disowned(&self, _: NodeId) {}
+        fn on_rejected(&self, _: NodeId) {}
         fn removed(&self, _: NodeId) {}
-        fn receive_copy(
+        fn receive_snapshot(
             self: std::sync::Arc<Self>,
             _: NodeId,
             _: &[u8],
@@ -314,13 +314,13 @@ mod tests {
         ) -> Result<Box<dyn SnapshotSink>, String> {
             Err("not here".into())
         }
-        fn greet(&self, _: &Hello, _: &PeerIdentity) -> Result<(), Refusal> {
+        fn on_hello(&self, _: &Hello, _: &PeerIdentity) -> Result<(), Refusal> {
             unreachable!("not asked")
         }
-        fn answered(&self, _: &Hello) -> Result<(), Refusal> {
+        fn on_hello_reply(&self, _: &Hello) -> Result<(), Refusal> {
             unreachable!("not asked")
         }
-        fn taken(&self, _: NodeId, _: uuid::Uuid) {}
+        fn on_accepted(&self, _: NodeId, _: uuid::Uuid) {}
         fn messages(&self, _: NodeId, _: Vec<Message>) {}
         fn gossip(&self, _: NodeId, _: Gossip) -> Result<(), Refusal> {
             Ok(())
@@ -360,11 +360,11 @@ mod tests {
         let queue = PeerQueue::default();
         queue.up(1);
         let (early, _answer) = queue.forward(Bytes::from_static(b"a")).expect("up");
-        assert_eq!(queue.give_up(early), ForwardError::NotSent);
+        assert_eq!(queue.abandon(early), ForwardError::NotSent);
         let (late, _answer) = queue.forward(Bytes::from_static(b"b")).expect("up");
         let forwards = frame(&queue, 1).expect("link 1").forwards;
         assert_eq!(forwards.len(), 1, "what was given up does not leave");
-        assert_eq!(queue.give_up(late), ForwardError::Unknown);
+        assert_eq!(queue.abandon(late), ForwardError::Unknown);
         // A response that nobody awaits is ignored.
         queue.answer(pb::ForwardReply { id: late, result: None });
     }

@@ -2,8 +2,8 @@
 //! uses its own connection so that it never delays raft messages.
 
 use super::{
-    CopyLimits, Inlet, PeerConnector, PeerIdentity, Refusal, SnapshotSink,
-    link::{NOT_HEARD, refused, within},
+    Inlet, PeerConnector, PeerIdentity, Refusal, SnapshotLimits, SnapshotSink,
+    link::{PEER_SILENT, refused, within},
     wire,
 };
 use crate::api::NodeId;
@@ -13,14 +13,14 @@ use okno_proto::okno::peer::v1::{
     SendSnapshotRequest, SendSnapshotResponse, SnapshotBegin, SnapshotChunk, SnapshotDone, SnapshotWanted,
     peer_service_client::PeerServiceClient,
 };
-use okno_storage::snapshot::{CHUNK_BYTES_MAX, Source, Wanted};
+use okno_storage::snapshot::{CHUNK_BYTES_MAX, ChunkPosition, Source};
 use std::{sync::Arc, time::Duration};
 use tokio::{sync::mpsc, time::timeout};
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
 /// The timeout for connecting and for the first message.
-const BEGIN_WITHIN: Duration = Duration::from_secs(10);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// The interval of the receiver's keep-alives, which continue while it verifies the snapshot.
 const KEEP_ALIVE: Duration = Duration::from_secs(2);
 /// Either side aborts a transfer after this much silence.
@@ -30,29 +30,29 @@ const CHUNKS_WAITING: usize = 4;
 /// The number of consecutive rejections without progress after which the sender gives up.
 const REFUSED_MAX: u32 = 16;
 /// The time allowed for raft to install or reject a complete snapshot, even on a slow disk.
-const VERDICT_WITHIN: Duration = Duration::from_secs(60);
+const INSTALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// One outbound snapshot transfer.
-pub struct Sending {
+pub struct SnapshotSender {
     pub to: NodeId,
     pub address: String,
     pub connector: Arc<dyn PeerConnector>,
     pub inlet: Arc<dyn Inlet>,
     pub source: Arc<dyn Source>,
     pub message: Bytes,
-    pub limits: CopyLimits,
+    pub limits: SnapshotLimits,
 }
 
-impl Sending {
+impl SnapshotSender {
     pub async fn run(self) -> Result<(), String> {
-        self.carry().await.map_err(|status| format!("{:?}: {}", status.code(), status.message()))?
+        self.transfer().await.map_err(|status| format!("{:?}: {}", status.code(), status.message()))?
     }
 
-    async fn carry(self) -> Result<Result<(), String>, Status> {
+    async fn transfer(self) -> Result<Result<(), String>, Status> {
         let manifest = self.source.manifest().encode().map_err(|e| Status::internal(e.to_string()))?;
         let connecting = self.connector.connect(self.to, &self.address);
         let channel =
-            within(BEGIN_WITHIN, connecting).await?.map_err(|e| Status::unavailable(e.to_string()))?;
+            within(CONNECT_TIMEOUT, connecting).await?.map_err(|e| Status::unavailable(e.to_string()))?;
         let begin = SnapshotBegin {
             hello: Some(wire::hello_out(&self.inlet.hello(self.to))),
             manifest: manifest.into(),
@@ -62,18 +62,18 @@ impl Sending {
         let first = SendSnapshotRequest { begin: Some(begin), chunk: None };
         requests.send(first).await.map_err(|_| Status::internal("closed"))?;
         let mut client = PeerServiceClient::new(channel);
-        let mut answers =
-            within(BEGIN_WITHIN, client.send_snapshot(ReceiverStream::new(outgoing))).await??.into_inner();
-        let mut at: Option<Wanted> = None;
+        let mut responses =
+            within(CONNECT_TIMEOUT, client.send_snapshot(ReceiverStream::new(outgoing))).await??.into_inner();
+        let mut at: Option<ChunkPosition> = None;
         // The receiver's furthest position, and the number of its requests since that last advanced.
         let (mut furthest, mut refused) = (None, 0);
         loop {
             // The receiver may request a different position between two chunks.
-            let answer = match at {
-                None => Some(within(SILENCE, answers.message()).await??),
-                Some(_) => futures::FutureExt::now_or_never(answers.message()).transpose()?,
+            let response = match at {
+                None => Some(within(SILENCE, responses.message()).await??),
+                Some(_) => futures::FutureExt::now_or_never(responses.message()).transpose()?,
             };
-            match answer {
+            match response {
                 Some(None) => return Err(Status::unavailable("the receiver ended the stream")),
                 Some(Some(SendSnapshotResponse { done: Some(done), .. })) => {
                     return Ok(if done.installed { Ok(()) } else { Err(done.reason) });
@@ -87,7 +87,7 @@ impl Sending {
                     if refused > REFUSED_MAX {
                         return Err(Status::data_loss("the receiver refuses the same chunk again and again"));
                     }
-                    at = Some(Wanted { file, offset: wanted.offset });
+                    at = Some(ChunkPosition { file, offset: wanted.offset });
                 }
                 Some(Some(_)) | None => {}
             }
@@ -99,9 +99,9 @@ impl Sending {
     /// Sends one chunk and returns the position of the next, or `None` after the last.
     async fn send_chunk(
         &self,
-        at: Wanted,
+        at: ChunkPosition,
         requests: &mpsc::Sender<SendSnapshotRequest>,
-    ) -> Result<Option<Wanted>, Status> {
+    ) -> Result<Option<ChunkPosition>, Status> {
         let files = &self.source.manifest().files;
         let Some(file) = files.get(at.file).filter(|f| at.offset <= f.bytes) else {
             return Err(Status::invalid_argument("the receiver wants what is not there"));
@@ -129,36 +129,36 @@ impl Sending {
         }
         let offset = at.offset + size;
         if offset < bytes {
-            return Ok(Some(Wanted { file: at.file, offset }));
+            return Ok(Some(ChunkPosition { file: at.file, offset }));
         }
         // The receiver creates empty files without a chunk.
         let next = files.iter().enumerate().skip(at.file + 1).find(|(_, file)| file.bytes > 0);
-        Ok(next.map(|(file, _)| Wanted { file, offset: 0 }))
+        Ok(next.map(|(file, _)| ChunkPosition { file, offset: 0 }))
     }
 }
 
-type Answers = BoxStream<'static, Result<SendSnapshotResponse, Status>>;
+type Responses = BoxStream<'static, Result<SendSnapshotResponse, Status>>;
 
 /// Serves one inbound snapshot transfer and returns its response stream.
 pub async fn receive(
     inlet: Arc<dyn Inlet>,
     certificate: PeerIdentity,
     mut requests: Streaming<SendSnapshotRequest>,
-) -> Result<Answers, Status> {
-    let begin = within(BEGIN_WITHIN, requests.message())
+) -> Result<Responses, Status> {
+    let begin = within(CONNECT_TIMEOUT, requests.message())
         .await??
         .and_then(|request| request.begin)
         .ok_or_else(|| refused(&Refusal::Malformed("no begin")))?;
     let hello = begin.hello.as_ref().ok_or_else(|| refused(&Refusal::Malformed("no hello")))?;
     let hello = wire::hello_in(hello).map_err(|r| refused(&r))?;
-    inlet.greet(&hello, &certificate).map_err(|r| refused(&r))?;
+    inlet.on_hello(&hello, &certificate).map_err(|r| refused(&r))?;
     let from = hello.node;
     let (chunks, incoming) = mpsc::channel::<SnapshotChunk>(CHUNKS_WAITING);
-    let (tell, answers) = mpsc::channel(CHUNKS_WAITING);
+    let (sender, responses) = mpsc::channel(CHUNKS_WAITING);
     // File I/O runs on a blocking thread.
     tokio::task::spawn_blocking(move || {
-        let done = match inlet.receive_copy(from, &begin.manifest, &begin.raft) {
-            Ok(mut sink) => take_in(&mut *sink, incoming, &tell),
+        let done = match inlet.receive_snapshot(from, &begin.manifest, &begin.raft) {
+            Ok(mut sink) => receive_chunks(&mut *sink, incoming, &sender),
             Err(why) => Err(why),
         };
         let done = match done {
@@ -168,7 +168,7 @@ pub async fn receive(
                 SnapshotDone { installed: false, reason }
             }
         };
-        let _ = tell.blocking_send(SendSnapshotResponse { wanted: None, done: Some(done) });
+        let _ = sender.blocking_send(SendSnapshotResponse { wanted: None, done: Some(done) });
     });
     tokio::spawn(async move {
         while let Ok(Ok(Some(request))) = timeout(SILENCE, requests.message()).await {
@@ -178,60 +178,62 @@ pub async fn receive(
             }
         }
     });
-    let stream = futures::stream::unfold((answers, false), |(mut answers, ended)| async move {
+    let stream = futures::stream::unfold((responses, false), |(mut responses, ended)| async move {
         if ended {
             return None;
         }
-        match timeout(KEEP_ALIVE, answers.recv()).await {
-            Ok(Some(answer)) => {
-                let ended = answer.done.is_some();
-                Some((Ok(answer), (answers, ended)))
+        match timeout(KEEP_ALIVE, responses.recv()).await {
+            Ok(Some(response)) => {
+                let ended = response.done.is_some();
+                Some((Ok(response), (responses, ended)))
             }
             Ok(None) => None,
-            Err(_) => Some((Ok(SendSnapshotResponse::default()), (answers, false))),
+            Err(_) => Some((Ok(SendSnapshotResponse::default()), (responses, false))),
         }
     });
     Ok(stream.boxed())
 }
 
 /// Writes chunks until the snapshot is complete, then waits for raft to install or reject it.
-fn take_in(
+fn receive_chunks(
     sink: &mut dyn SnapshotSink,
     mut chunks: mpsc::Receiver<SnapshotChunk>,
-    tell: &mpsc::Sender<SendSnapshotResponse>,
+    sender: &mpsc::Sender<SendSnapshotResponse>,
 ) -> Result<(), String> {
-    let ask = |wanted: Wanted| {
+    let request = |wanted: ChunkPosition| {
         let file = u32::try_from(wanted.file).unwrap_or(u32::MAX);
         let wanted = SnapshotWanted { file, offset: wanted.offset };
-        tell.blocking_send(SendSnapshotResponse { wanted: Some(wanted), done: None })
+        sender
+            .blocking_send(SendSnapshotResponse { wanted: Some(wanted), done: None })
             .map_err(|_| "the sender is gone".to_owned())
     };
-    let mut asked = sink.wanted();
-    if let Some(wanted) = asked {
-        ask(wanted)?;
+    let mut requested = sink.wanted();
+    if let Some(wanted) = requested {
+        request(wanted)?;
     }
     while let Some(wanted) = sink.wanted() {
         let chunk = chunks.blocking_recv().ok_or("the sender is gone")?;
-        let at = Wanted { file: usize::try_from(chunk.file).unwrap_or(usize::MAX), offset: chunk.offset };
+        let at =
+            ChunkPosition { file: usize::try_from(chunk.file).unwrap_or(usize::MAX), offset: chunk.offset };
         match sink.put(at, &chunk.data, chunk.crc)? {
-            None => asked = None,
+            None => requested = None,
             // Ignore chunks that were already in flight when another position was requested.
-            Some(_) if asked == Some(wanted) && at != wanted => {}
+            Some(_) if requested == Some(wanted) && at != wanted => {}
             Some(why) => {
                 tracing::warn!(%why, "a chunk of a copy was not taken");
-                asked = sink.wanted();
-                if let Some(wanted) = asked {
-                    ask(wanted)?;
+                requested = sink.wanted();
+                if let Some(wanted) = requested {
+                    request(wanted)?;
                 }
             }
         }
     }
-    let verdict = sink.finish()?;
+    let result = sink.finish()?;
     // Use a timeout, because the raft thread may have ended.
-    let waiting = tokio::runtime::Handle::current().block_on(timeout(VERDICT_WITHIN, verdict));
+    let waiting = tokio::runtime::Handle::current().block_on(timeout(INSTALL_TIMEOUT, result));
     match waiting {
-        Ok(Ok(verdict)) => verdict,
+        Ok(Ok(result)) => result,
         Ok(Err(_)) => Err("the node closed before it was installed".into()),
-        Err(_) => Err(NOT_HEARD.into()),
+        Err(_) => Err(PEER_SILENT.into()),
     }
 }

@@ -3,9 +3,9 @@
 
 use super::{Gossip, Hello, Refusal};
 use crate::{
-    core::agreement::POINTS_KEPT,
+    core::agreement::POINTS_MAX,
     settings::{ALARM_TEXT_BYTES_MAX, ALARMS_MAX},
-    status::{MemberAlarm, Point},
+    status::{HashPoint, MemberAlarm},
 };
 use bytes::Bytes;
 use okno_proto::okno::peer::v1 as pb;
@@ -44,11 +44,11 @@ pub fn hello_in(hello: &pb::Hello) -> Result<Hello, Refusal> {
     })
 }
 
-fn point_out((index, hash): &Point) -> pb::ChainPoint {
+fn point_out((index, hash): &HashPoint) -> pb::ChainPoint {
     pb::ChainPoint { index: *index, hash: Bytes::copy_from_slice(hash) }
 }
 
-fn point_in(point: &pb::ChainPoint) -> Option<Point> {
+fn point_in(point: &pb::ChainPoint) -> Option<HashPoint> {
     Some((point.index, point.hash[..].try_into().ok()?))
 }
 
@@ -67,26 +67,26 @@ pub fn gossip_out(gossip: &Gossip, clock_ms: i64) -> pb::Gossip {
 
 fn alarm_out(alarm: &MemberAlarm) -> pb::Alarm {
     pb::Alarm {
-        kind: cut(&alarm.kind),
+        kind: truncate(&alarm.kind),
         severity: u32::from(alarm.severity),
         since_ms: alarm.since_ms,
-        text_ru: cut(&alarm.text_ru),
-        text_en: cut(&alarm.text_en),
+        text_ru: truncate(&alarm.text_ru),
+        text_en: truncate(&alarm.text_en),
     }
 }
 
 fn alarm_in(alarm: &pb::Alarm) -> MemberAlarm {
     MemberAlarm {
-        kind: cut(&alarm.kind),
+        kind: truncate(&alarm.kind),
         severity: u8::try_from(alarm.severity).unwrap_or(1),
         since_ms: alarm.since_ms,
-        text_ru: cut(&alarm.text_ru),
-        text_en: cut(&alarm.text_en),
+        text_ru: truncate(&alarm.text_ru),
+        text_en: truncate(&alarm.text_en),
     }
 }
 
 /// Truncates a text to the alarm size limit, at a character boundary.
-fn cut(text: &str) -> String {
+fn truncate(text: &str) -> String {
     text[..text.floor_char_boundary(ALARM_TEXT_BYTES_MAX)].to_owned()
 }
 
@@ -95,7 +95,7 @@ pub fn gossip_in(gossip: &pb::Gossip) -> Gossip {
     Gossip {
         clock_ms: gossip.clock_ms,
         applied: gossip.applied_index,
-        chains: gossip.chains.iter().take(POINTS_KEPT).filter_map(point_in).collect(),
+        chains: gossip.chains.iter().take(POINTS_MAX).filter_map(point_in).collect(),
         digest: gossip.digest.as_ref().and_then(point_in),
         quarantined: gossip.quarantined,
         pinned: gossip.pinned,

@@ -67,7 +67,7 @@ impl Play {
                 self.world.now_ms += 12;
                 self.world.tick_one(node);
             }
-            35..=74 => self.carry(),
+            35..=74 => self.deliver_one(),
             75..=84 => {
                 let to = if self.rng.gen_bool(0.7) { self.leader().unwrap_or(node) } else { node };
                 self.world.propose(to);
@@ -100,27 +100,27 @@ impl Play {
             }
             _ => self.revive(node),
         }
-        self.look();
+        self.observe();
     }
 
-    fn carry(&mut self) {
+    fn deliver_one(&mut self) {
         if self.world.net.is_empty() {
             return;
         }
         let reach = if self.rng.gen_bool(0.8) { 1 } else { self.world.net.len() };
         let at = self.rng.gen_range(0..reach);
         let Some(packet) = self.world.net.remove(at) else { return };
-        let lost = self.world.cuts.contains(&packet.way()) || self.rng.gen_bool(0.05);
+        let lost = self.world.cuts.contains(&packet.direction()) || self.rng.gen_bool(0.05);
         match packet {
-            super::world::Packet::Copy { message, .. } if lost => {
+            super::world::Packet::Snapshot { message, .. } if lost => {
                 // A sender always learns that a transfer has failed.
-                self.world.feed(message.from, vec![Event::Sent { to: message.to, installed: false }]);
+                self.world.feed(message.from, vec![Event::SnapshotSent { to: message.to, installed: false }]);
             }
-            super::world::Packet::Told { to, about, .. } if lost => {
-                self.world.feed(to, vec![Event::Sent { to: about, installed: false }]);
+            super::world::Packet::SnapshotResult { to, about, .. } if lost => {
+                self.world.feed(to, vec![Event::SnapshotSent { to: about, installed: false }]);
             }
             _ if lost => {}
-            packet => self.world.carry(packet),
+            packet => self.world.deliver_packet(packet),
         }
     }
 
@@ -152,7 +152,7 @@ impl Play {
         }
     }
 
-    fn look(&mut self) {
+    fn observe(&mut self) {
         for (_, settled) in std::mem::take(&mut self.world.settled) {
             if let ProposalOutcome::Applied { index } = settled.outcome {
                 let before = self.applied.insert(settled.lane.activation, index);
@@ -182,19 +182,20 @@ impl Play {
         }
         for _ in 0..400 {
             self.world.tick(None);
-            self.look();
+            self.observe();
         }
         let leader = self.leader().unwrap_or_else(|| panic!("no leader:\n{}", self.world.status()));
         let last = self.world.propose(leader);
         for _ in 0..10 {
             self.world.tick(None);
-            self.look();
+            self.observe();
         }
         assert!(self.applied.contains_key(&last), "no progress:\n{}", self.world.status());
         let table = self.world.live(leader).expect("it leads").driver.table().clone();
         assert_eq!(table.learners().count(), 0, "not promoted:\n{}", self.world.status());
-        let mark =
-            |id: u64| self.world.live(id).map(|live| (live.state.mark().index, live.state.mark().chain));
+        let mark = |id: u64| {
+            self.world.live(id).map(|live| (live.state.position().index, live.state.position().chain))
+        };
         for member in &table.current {
             assert_eq!(mark(member.node_id), mark(leader), "not equal:\n{}", self.world.status());
         }
@@ -202,7 +203,7 @@ impl Play {
 
     /// Checks that acknowledged commits are in the journal at their reported index, and that each change adds
     /// or removes at most one voter.
-    fn judge(&self) {
+    fn check(&self) {
         let leader = self.leader().expect("settled");
         let live = self.world.live(leader).expect("it leads");
         let journal = live.state.reader().view().journal(0, usize::MAX).expect("memory");
@@ -224,7 +225,7 @@ impl Play {
 #[derive(Default, Debug)]
 struct Tally {
     applied: usize,
-    copies: u64,
+    snapshots: u64,
     changes: u64,
     sets: usize,
     terms: usize,
@@ -239,9 +240,9 @@ fn play(seed: u64, tally: &mut Tally) {
         play.step();
     }
     play.settle();
-    play.judge();
+    play.check();
     tally.applied += play.applied.len();
-    tally.copies += play.world.copies;
+    tally.snapshots += play.world.snapshots;
     tally.changes += play.world.changes;
     tally.sets += play.voters.len();
     tally.terms += play.world.leaders.len();
@@ -261,7 +262,7 @@ fn random_clusters_change_and_keep_their_word() {
     println!("{tally:?}");
     assert!(failed.is_empty(), "seeds {failed:?}");
     // The steps must reach every intended situation.
-    let reached = [tally.applied, tally.copies as usize, tally.changes as usize, tally.sets, tally.terms];
+    let reached = [tally.applied, tally.snapshots as usize, tally.changes as usize, tally.sets, tally.terms];
     assert!(reached.iter().all(|n| *n > 50), "{tally:?}");
 }
 

@@ -50,11 +50,11 @@ impl Runner for World {
                     self.propose(node);
                     self.deliver();
                 }
-                let said = std::mem::replace(&mut self.out, before);
-                let others = said.lines().filter(|line| !line.contains(": applied at"));
+                let output = std::mem::replace(&mut self.out, before);
+                let others = output.lines().filter(|line| !line.contains(": applied at"));
                 let others: Vec<String> = others.map(str::to_owned).collect();
                 for line in others {
-                    self.say(format_args!("{line}"));
+                    self.log_line(format_args!("{line}"));
                 }
             }
             // add|promote|remove NODE ID [dry=true] [after=TIMES]: requests a change, after TIMES proposals
@@ -81,7 +81,7 @@ impl Runner for World {
             "tell" => {
                 let node = id()?;
                 let addresses = (1..).zip(args.rest_pos().iter().map(|a| a.value.clone())).collect();
-                self.tell_moved(node, addresses);
+                self.set_overrides(node, addresses);
             }
             // pile NODE TIMES: runs TIMES turns with one proposal each before delivering anything
             "pile" => {
@@ -113,7 +113,7 @@ impl Runner for World {
             // keep TAIL: truncates the log to TAIL entries on every tick
             "keep" => self.tail = Some(id()?),
             // unheard true|false: drops the reports that a snapshot was installed
-            "unheard" => self.unheard = args.next_pos().ok_or("true or false?")?.parse()?,
+            "unheard" => self.lose_install_reports = args.next_pos().ok_or("true or false?")?.parse()?,
             // ends NODE: crashes the node right after its next snapshot installation
             "ends" => {
                 let node = id()?;
@@ -129,17 +129,17 @@ impl Runner for World {
             }
             // block A B: drops everything from A to B
             "block" => {
-                let way = (id()?, id()?);
-                self.cuts.insert(way);
+                let direction = (id()?, id()?);
+                self.cuts.insert(direction);
             }
             // hush A B: drops messages from A to B that carry only a commit index
             "hush" => {
-                let way = (id()?, id()?);
-                self.hushed.insert(way);
+                let direction = (id()?, id()?);
+                self.commit_blocked.insert(direction);
             }
             "heal" => {
                 self.cuts.clear();
-                self.hushed.clear();
+                self.commit_blocked.clear();
             }
             // lag NODE: stops its apply until it restarts
             "lag" => {

@@ -16,7 +16,7 @@ pub fn show_table(table: &Members) -> String {
 
 fn show_plan(plan: &MemberPlan) -> String {
     let quorum = |q: &okno_cluster::status::QuorumPlan| {
-        format!("{} of {} voters, {} able", q.quorum, q.voters.len(), q.able)
+        format!("{} of {} voters, {} able", q.quorum, q.voters.len(), q.healthy)
     };
     format!("quorum {} -> {}", quorum(&plan.before), quorum(&plan.after))
 }

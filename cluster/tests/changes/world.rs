@@ -10,13 +10,13 @@ use super::show::{show_change, show_table};
 use okno_cluster::{
     api::{Lane, NodeId, Proposal, ProposalOutcome, Role, Settled},
     core::{
-        change::{Configured, Known},
+        change::{Configured, PeerInfo},
         driver::{Driver, Timing},
         event::{Effects, Event, Persist},
-        moved::Moved,
+        moved::AddressOverrides,
         open::open,
         retention::{self, Retention},
-        steps::{self, Reached},
+        steps::{self, ReachedChange},
         table::{Answers, Table},
     },
     settings::FEATURE_LEVEL,
@@ -27,7 +27,7 @@ use okno_storage::{
     log::{EntryKind, LogEntry, LogStore},
     members::MemberChange,
     memory::{MemoryEngine, MemoryIdentity},
-    snapshot::{Candidate, CopyOf, Home, MemoryDisk, MemoryHome, Receiver, Source},
+    snapshot::{Candidate, DatabaseHome, MemoryDisk, MemoryHome, Receiver, SnapshotOrigin, Source},
     state::{AppliedSlice, StateStore},
 };
 use raft::eraftpb::{Message, MessageType};
@@ -44,7 +44,7 @@ pub const CAUGHT_UP: u64 = 8;
 const CHUNK: usize = 4_096;
 
 /// The in-memory state of a running node.
-pub struct Live {
+pub struct Process {
     pub driver: Driver,
     pub identity: Identity,
     pub log: LogStore,
@@ -52,19 +52,19 @@ pub struct Live {
     home: MemoryHome,
     table: Table,
     watermark: u64,
-    reached: Option<(LogEntry, Reached)>,
+    reached: Option<(LogEntry, ReachedChange)>,
     /// Raft's result for the reached change, held while the node is `late`.
     configured: Option<Configured>,
     source: Option<Arc<dyn Source>>,
     candidates: BTreeMap<u64, (Candidate, NodeId)>,
     founded: bool,
     held: Option<Persist>,
-    known: Known,
+    known: PeerInfo,
     closed: bool,
 }
 
 pub struct Node {
-    pub live: Option<Live>,
+    pub live: Option<Process>,
     disk: MemoryDisk,
     medium: MemoryIdentity,
     /// True if the node's appends are held.
@@ -74,19 +74,19 @@ pub struct Node {
     /// True if applying a membership change is delayed after raft has adopted it.
     pub late: bool,
     /// Addresses given to the node while it was stopped.
-    pub moved: Moved,
+    pub moved: AddressOverrides,
     /// The reason why the node did not start, or closed itself.
     pub why: Option<String>,
 }
 
 pub enum Packet {
     Raft(Message),
-    Copy {
+    Snapshot {
         message: Message,
         source: Arc<dyn Source>,
     },
     /// The result of a snapshot transfer.
-    Told {
+    SnapshotResult {
         to: NodeId,
         about: NodeId,
         installed: bool,
@@ -94,14 +94,14 @@ pub enum Packet {
 }
 
 impl Packet {
-    pub fn way(&self) -> (NodeId, NodeId) {
+    pub fn direction(&self) -> (NodeId, NodeId) {
         match self {
-            Self::Raft(m) | Self::Copy { message: m, .. } => (m.from, m.to),
-            Self::Told { to, about, .. } => (*about, *to),
+            Self::Raft(m) | Self::Snapshot { message: m, .. } => (m.from, m.to),
+            Self::SnapshotResult { to, about, .. } => (*about, *to),
         }
     }
 
-    fn only_says_commit(&self) -> bool {
+    fn is_commit_only(&self) -> bool {
         let Self::Raft(m) = self else { return false };
         match m.get_msg_type() {
             MessageType::MsgAppend => m.entries.is_empty(),
@@ -116,7 +116,7 @@ pub struct World {
     pub net: VecDeque<Packet>,
     pub cuts: BTreeSet<(NodeId, NodeId)>,
     /// The (from, to) pairs that drop messages which carry only a commit index.
-    pub hushed: BTreeSet<(NodeId, NodeId)>,
+    pub commit_blocked: BTreeSet<(NodeId, NodeId)>,
     pub now_ms: u64,
     pub out: String,
     pub settled: Vec<(NodeId, Settled)>,
@@ -127,12 +127,12 @@ pub struct World {
     /// The number of log entries retained, or `None` to never truncate.
     pub tail: Option<u64>,
     /// True if reports of installed snapshots are lost, so that the sender sees a failure.
-    pub unheard: bool,
+    pub lose_install_reports: bool,
     /// The (from, to) pairs of snapshots in transit.
     sending: BTreeSet<(NodeId, NodeId)>,
     /// The nodes that crash right after installing a snapshot, before reporting it.
     pub ends_after_install: BTreeSet<NodeId>,
-    pub copies: u64,
+    pub snapshots: u64,
     pub changes: u64,
     founders: Vec<Member>,
     proposed: u64,
@@ -195,7 +195,7 @@ impl World {
                 slow: false,
                 lags: false,
                 late: false,
-                moved: Moved::default(),
+                moved: AddressOverrides::default(),
                 why: None,
             },
         );
@@ -222,8 +222,8 @@ impl World {
                 return;
             }
         };
-        let applied = opened.state.mark().index;
-        n.live = Some(Live {
+        let applied = opened.state.position().index;
+        n.live = Some(Process {
             driver,
             identity,
             log: opened.log,
@@ -237,7 +237,7 @@ impl World {
             candidates: BTreeMap::new(),
             founded: opened.founded,
             held: None,
-            known: Known::default(),
+            known: PeerInfo::default(),
             closed: false,
         });
     }
@@ -251,42 +251,42 @@ impl World {
         live.candidates.into_values().for_each(std::mem::forget);
         (n.slow, n.lags, n.late) = (false, false, false);
         n.disk = n.disk.crash(&directory, 0, |loose| loose / 2);
-        self.net.retain(|packet| packet.way().1 != id);
+        self.net.retain(|packet| packet.direction().1 != id);
         // A sender always learns that a transfer has ended.
         self.sending.retain(|(from, _)| *from != id);
         let broken: Vec<_> = self.sending.iter().copied().filter(|(_, to)| *to == id).collect();
         for (from, to) in broken {
-            self.tell(from, to, false);
+            self.report_transfer(from, to, false);
         }
     }
 
-    pub fn live(&self, id: NodeId) -> Option<&Live> {
+    pub fn live(&self, id: NodeId) -> Option<&Process> {
         self.nodes.get(&id)?.live.as_ref().filter(|live| !live.closed)
     }
 
-    fn live_mut(&mut self, id: NodeId) -> Option<&mut Live> {
+    fn live_mut(&mut self, id: NodeId) -> Option<&mut Process> {
         self.nodes.get_mut(&id)?.live.as_mut()
     }
 
-    pub fn say(&mut self, text: std::fmt::Arguments<'_>) {
+    pub fn log_line(&mut self, text: std::fmt::Arguments<'_>) {
         writeln!(self.out, "{text}").expect("string");
     }
 
     /// Builds a node's peer information. It knows every level and hears every member not cut off.
-    fn know(&self, id: NodeId) -> Option<Known> {
+    fn peer_info(&self, id: NodeId) -> Option<PeerInfo> {
         let live = self.live(id)?;
         let table = live.state.members().ok()?;
         let up: BTreeSet<NodeId> =
             self.nodes.keys().copied().filter(|n| *n != id && self.live(*n).is_some()).collect();
         let heard = up.iter().copied().filter(|n| !self.cuts.contains(&(*n, id)) && table.get(*n).is_some());
-        Some(Known {
+        Some(PeerInfo {
             complete: None,
             level: FEATURE_LEVEL,
             levels: self.nodes.keys().map(|n| (*n, FEATURE_LEVEL)).collect(),
-            heard: heard.collect(),
-            to_move: self.nodes[&id].moved.open(&table),
+            reachable: heard.collect(),
+            new_addresses: self.nodes[&id].moved.pending(&table),
             admitted: self.nodes.keys().copied().filter(|n| !table.is_removed(*n)).collect(),
-            ..Known::default()
+            ..PeerInfo::default()
         })
     }
 
@@ -329,33 +329,33 @@ impl World {
             let other = *self.leaders.entry(role.term).or_insert(id);
             assert_eq!(other, id, "two leaders in term {}", role.term);
             if ready {
-                self.say(format_args!("n{id} leads in term {}", role.term));
+                self.log_line(format_args!("n{id} leads in term {}", role.term));
             }
         }
         for (_, result) in std::mem::take(&mut fx.changes) {
             let text = show_change(&result.map(|c| (c.index, c.plan)));
-            self.say(format_args!("n{id} change: {text}"));
+            self.log_line(format_args!("n{id} change: {text}"));
         }
         for (_, result) in std::mem::take(&mut fx.transfers) {
-            self.say(format_args!("n{id} transfer: {result:?}"));
+            self.log_line(format_args!("n{id} transfer: {result:?}"));
         }
         self.net.extend(std::mem::take(&mut fx.messages).into_iter().map(Packet::Raft));
         for copy in std::mem::take(&mut fx.discard) {
             let taken = self.live_mut(id).and_then(|live| live.candidates.remove(&copy));
             if let Some((_, from)) = taken {
-                self.tell(from, id, false);
+                self.report_transfer(from, id, false);
             }
         }
-        if fx.drop_copy
+        if fx.drop_snapshot
             && let Some(live) = self.live_mut(id)
         {
             live.source = None;
         }
-        if fx.take_copy {
-            self.take_copy(id);
+        if fx.take_snapshot {
+            self.take_snapshot(id);
         }
-        for message in std::mem::take(&mut fx.send_copies) {
-            self.send_copy(id, message);
+        for message in std::mem::take(&mut fx.send_snapshots) {
+            self.send_snapshot(id, message);
         }
         if let Some(configured) = fx.configured.take() {
             let late = self.nodes[&id].late;
@@ -370,7 +370,7 @@ impl World {
         if let Some(mark) = fx.synced
             && let Some(live) = self.live_mut(id)
         {
-            steps::note_synced(&mut live.identity, mark).expect("memory");
+            steps::record_synced(&mut live.identity, mark).expect("memory");
         }
         if let Some(watermark) = fx.watermark
             && let Some(live) = self.live_mut(id)
@@ -406,7 +406,7 @@ impl World {
             steps::persist(&mut live.identity, &live.log, persist).expect("memory");
             return self.feed(id, vec![Event::Persisted(sequence)]);
         };
-        let Some((candidate, from)) = live.candidates.remove(&install.copy) else { return };
+        let Some((candidate, from)) = live.candidates.remove(&install.snapshot) else { return };
         live.reached = None;
         let table = steps::install(candidate, &mut live.identity, &live.log, &mut live.state, persist);
         let table = table.expect("a copy that was checked");
@@ -414,14 +414,14 @@ impl World {
         live.table.jump(install.index, &mut answers);
         live.founded = true;
         self.settle(id, answers);
-        self.copies += 1;
-        self.say(format_args!("n{id} is a copy of {}", install.index));
-        let chain = self.live(id).map(|live| live.state.mark().chain);
+        self.snapshots += 1;
+        self.log_line(format_args!("n{id} is a copy of {}", install.index));
+        let chain = self.live(id).map(|live| live.state.position().chain);
         self.check_chain(install.index, chain.expect("it is up"));
         if self.ends_after_install.remove(&id) {
             return self.crash(id);
         }
-        self.tell(from, id, true);
+        self.report_transfer(from, id, true);
         self.feed(id, vec![Event::Installed { table }, Event::Persisted(sequence)]);
     }
 
@@ -433,7 +433,7 @@ impl World {
     }
 
     fn close(&mut self, id: NodeId, why: &str) {
-        self.say(format_args!("n{id} closes: {why}"));
+        self.log_line(format_args!("n{id} closes: {why}"));
         let n = self.nodes.get_mut(&id).expect("known");
         n.why = Some(why.to_owned());
         let Some(live) = n.live.as_mut() else { return };
@@ -457,7 +457,7 @@ impl World {
             let entries = steps::next_slice(&live.state, &live.log, watermark).expect("the log holds it");
             let Some(first) = entries.first().cloned() else { return };
             if first.kind == EntryKind::Configuration {
-                match steps::reached(&live.state, &first).expect("known bytes") {
+                match steps::decode_change(&live.state, &first).expect("known bytes") {
                     Some(reached) => {
                         let event = reached.event();
                         live.reached = Some((first, reached));
@@ -487,7 +487,7 @@ impl World {
         }
         let mut answers = Answers::default();
         live.table.settle(slice, &mut answers);
-        let (index, founded, chain) = (slice.last, live.founded, live.state.mark().chain);
+        let (index, founded, chain) = (slice.last, live.founded, live.state.position().chain);
         self.settle(id, answers);
         self.check_chain(index, chain);
         self.feed(id, vec![Event::Applied { index, founded }]);
@@ -504,9 +504,12 @@ impl World {
             let settled = answer.settled;
             match &settled.outcome {
                 ProposalOutcome::Applied { index } => {
-                    self.say(format_args!("n{id} proposal {}: applied at {index}", settled.lane.activation));
+                    self.log_line(format_args!(
+                        "n{id} proposal {}: applied at {index}",
+                        settled.lane.activation
+                    ));
                 }
-                other => self.say(format_args!("n{id} proposal {}: {other:?}", settled.lane.activation)),
+                other => self.log_line(format_args!("n{id} proposal {}: {other:?}", settled.lane.activation)),
             }
             self.settled.push((id, settled));
         }
@@ -514,50 +517,54 @@ impl World {
 
     // Snapshots.
 
-    fn take_copy(&mut self, id: NodeId) {
+    fn take_snapshot(&mut self, id: NodeId) {
         let Some(live) = self.live_mut(id) else { return };
         let genesis = live.identity.record().genesis_chain();
-        let of = CopyOf { cluster: cluster(), generation: 1, genesis, node_id: id };
+        let of = SnapshotOrigin { cluster: cluster(), generation: 1, genesis, node_id: id };
         let source = live.home.take(&of, &mut |_| true).expect("sound");
-        let facts = steps::copy_facts(source.manifest()).expect("sound");
+        let info = steps::snapshot_info(source.manifest()).expect("sound");
         live.source = Some(source);
-        self.say(format_args!("n{id} takes a copy of {}", facts.index));
-        self.feed(id, vec![Event::Copied(Some(facts))]);
+        self.log_line(format_args!("n{id} takes a copy of {}", info.index));
+        self.feed(id, vec![Event::SnapshotTaken(Some(info))]);
     }
 
-    fn send_copy(&mut self, id: NodeId, message: Message) {
+    fn send_snapshot(&mut self, id: NodeId, message: Message) {
         let index = message.get_snapshot().get_metadata().index;
         let source = self.live(id).and_then(|live| live.source.clone());
         match source.filter(|s| s.manifest().index == index) {
             Some(source) => {
                 self.sending.insert((id, message.to));
-                self.net.push_back(Packet::Copy { message, source });
+                self.net.push_back(Packet::Snapshot { message, source });
             }
-            None => self.feed(id, vec![Event::Sent { to: message.to, installed: false }]),
+            None => self.feed(id, vec![Event::SnapshotSent { to: message.to, installed: false }]),
         }
     }
 
-    fn tell(&mut self, to: NodeId, about: NodeId, installed: bool) {
+    fn report_transfer(&mut self, to: NodeId, about: NodeId, installed: bool) {
         self.sending.remove(&(to, about));
-        self.net.push_back(Packet::Told { to, about, installed: installed && !self.unheard });
+        self.net.push_back(Packet::SnapshotResult {
+            to,
+            about,
+            installed: installed && !self.lose_install_reports,
+        });
     }
 
-    fn copy_comes(&mut self, message: Message, source: &Arc<dyn Source>) {
+    fn receive_snapshot(&mut self, message: Message, source: &Arc<dyn Source>) {
         let (from, to) = (message.from, message.to);
         self.received += 1;
         let copy = self.received;
         let Some(live) = self.live_mut(to).filter(|live| !live.closed) else {
-            return self.tell(from, to, false);
+            return self.report_transfer(from, to, false);
         };
         let manifest = source.manifest().clone();
-        let applied = live.state.mark().index;
+        let applied = live.state.position().index;
         let checked =
             okno_storage::snapshot::check(&manifest, live.identity.record(), applied, FEATURE_LEVEL);
         if let Err(why) = checked {
-            self.say(format_args!("n{to} refuses a copy: {why}"));
-            self.tell(from, to, false);
+            self.log_line(format_args!("n{to} refuses a copy: {why}"));
+            self.report_transfer(from, to, false);
             if matches!(why, okno_storage::snapshot::SnapshotError::Old { .. }) {
-                self.feed(to, vec![Event::NotNeeded { from, message: Box::new(message) }]);
+                self.feed(to, vec![Event::SnapshotNotNeeded { from, message: Box::new(message) }]);
             }
             return;
         }
@@ -569,10 +576,10 @@ impl World {
         }
         let candidate = live.home.candidate(receiver).expect("sound");
         live.candidates.insert(copy, (candidate, from));
-        self.feed(to, vec![Event::Received { from, message: Box::new(message), copy }]);
+        self.feed(to, vec![Event::SnapshotReceived { from, message: Box::new(message), snapshot: copy }]);
     }
 
-    pub fn carry(&mut self, packet: Packet) {
+    pub fn deliver_packet(&mut self, packet: Packet) {
         match packet {
             Packet::Raft(m) => {
                 let (from, to) = (m.from, m.to);
@@ -582,9 +589,9 @@ impl World {
                     self.feed(to, vec![Event::Messages { from, messages: vec![m] }]);
                 }
             }
-            Packet::Copy { message, source } => self.copy_comes(message, &source),
-            Packet::Told { to, about, installed } => {
-                self.feed(to, vec![Event::Sent { to: about, installed }]);
+            Packet::Snapshot { message, source } => self.receive_snapshot(message, &source),
+            Packet::SnapshotResult { to, about, installed } => {
+                self.feed(to, vec![Event::SnapshotSent { to: about, installed }]);
             }
         }
     }
@@ -592,28 +599,28 @@ impl World {
     /// Delivers packets until the network is empty.
     pub fn deliver(&mut self) {
         while let Some(packet) = self.net.pop_front() {
-            if !self.cuts.contains(&packet.way()) {
-                if !(self.hushed.contains(&packet.way()) && packet.only_says_commit()) {
-                    self.carry(packet);
+            if !self.cuts.contains(&packet.direction()) {
+                if !(self.commit_blocked.contains(&packet.direction()) && packet.is_commit_only()) {
+                    self.deliver_packet(packet);
                 }
-            } else if let Packet::Copy { message, .. } = packet {
-                self.feed(message.from, vec![Event::Sent { to: message.to, installed: false }]);
+            } else if let Packet::Snapshot { message, .. } = packet {
+                self.feed(message.from, vec![Event::SnapshotSent { to: message.to, installed: false }]);
             }
         }
     }
 
     pub fn tick_one(&mut self, id: NodeId) {
-        let known = self.know(id);
+        let known = self.peer_info(id);
         let tail = self.tail;
         let Some(live) = self.live_mut(id).filter(|live| !live.closed) else { return };
         let mut events = Vec::new();
         if let Some(known) = known.filter(|known| *known != live.known) {
             live.known = known.clone();
-            events.push(Event::Known(Box::new(known)));
+            events.push(Event::PeerInfo(Box::new(known)));
         }
         events.push(Event::Tick);
         if let Some(tail) = tail.filter(|_| !live.driver.is_waiting()) {
-            let facts = retention::Facts {
+            let info = retention::LogPositions {
                 first_index: live.log.first_index(),
                 last_index: live.driver.last_index(),
                 applied: live.driver.applied(),
@@ -621,7 +628,7 @@ impl World {
                 pinned: live.driver.pinned_from(),
                 entry_bytes: 100,
             };
-            let through = retention::cut_through(Retention { tail, bytes_max: u64::MAX }, facts);
+            let through = retention::truncate_through(Retention { tail, bytes_max: u64::MAX }, info);
             live.log.cut(through).expect("it is applied");
         }
         self.feed(id, events);
@@ -653,7 +660,7 @@ impl World {
             };
             let table = show_table(live.driver.table());
             let (first, last, applied) =
-                (live.log.first_index(), live.log.last_index(), live.state.mark().index);
+                (live.log.first_index(), live.log.last_index(), live.state.position().index);
             writeln!(out, "n{id} {role}; log {first}..={last}, applied {applied}; {table}").expect("string");
         }
         out

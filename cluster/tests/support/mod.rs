@@ -5,16 +5,16 @@
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use okno_cluster::{
-    Cluster, ClusterHandle, ClusterParts, ClusterSettings, ConnectError, Fatal, ForwardHandler, Moved,
-    NodeId, PeerConnector, PeerIdentity, Quarantine, RaftSection,
+    AddressOverrides, Cluster, ClusterHandle, ClusterParts, ClusterSettings, ConnectError, Fatal,
+    ForwardHandler, NodeId, PeerConnector, PeerIdentity, Quarantine, RaftSection,
     api::{Lane, Proposal, Proposer, Role, Settled, ShardNotice, ShardPort},
 };
 use okno_storage::{
     commit::{Body, Commit, CommitId, EntityKey, Record, RecordTag, SystemOp, Value},
     engine::Engine,
-    identity::{Identity, IdentityRecord, Later, Member},
+    identity::{Identity, IdentityExt, IdentityRecord, Member},
     memory::{MemoryEngine, MemoryIdentity},
-    snapshot::{Home, MemoryDisk, MemoryHome},
+    snapshot::{DatabaseHome, MemoryDisk, MemoryHome},
 };
 use parking_lot::Mutex;
 use std::{
@@ -29,7 +29,7 @@ use tonic::transport::{Channel, Endpoint, Server};
 use uuid::Uuid;
 
 /// The timeout for any wait. It is sized for a loaded host, not for the expected duration.
-pub const PATIENCE: Duration = Duration::from_secs(30);
+pub const TIMEOUT: Duration = Duration::from_secs(30);
 pub const TAG: RecordTag = RecordTag { kind: 9_000, version: 1 };
 
 /// A connector without TLS. It identifies the caller in the user agent instead of a certificate.
@@ -88,7 +88,7 @@ pub async fn init_home(id: NodeId, founders: &[Member]) -> HomeDisk {
         if joins { founders.to_vec() } else { vec![Member { node_id: id, peer_address: address.clone() }] };
     let medium = MemoryIdentity::new();
     let record = IdentityRecord {
-        later: Later { joined: joins, ..Later::default() },
+        later: IdentityExt { joined: joins, ..IdentityExt::default() },
         ..IdentityRecord::new(Uuid::from_u128(1), id, Uuid::from_u128(100 + u128::from(id)), members)
     };
     Identity::create(Box::new(medium.clone()), record).expect("memory");
@@ -175,7 +175,7 @@ impl TestNode {
     }
 
     /// Starts a node that was given new member addresses while it was stopped.
-    pub async fn start_told<E: Engine + Clone>(disk: &Disk<E>, moved: Moved) -> Self {
+    pub async fn start_with_overrides<E: Engine + Clone>(disk: &Disk<E>, moved: AddressOverrides) -> Self {
         let settings = ClusterSettings { moved, ..settings() };
         Self::start_on(Arc::new(disk.engine.clone()), None, &disk.medium, &disk.address, settings, None).await
     }
@@ -200,7 +200,7 @@ impl TestNode {
     pub async fn start_home_as(
         disk: &HomeDisk,
         settings: ClusterSettings,
-        wrap: impl FnOnce(Arc<dyn Home>) -> Arc<dyn Home>,
+        wrap: impl FnOnce(Arc<dyn DatabaseHome>) -> Arc<dyn DatabaseHome>,
     ) -> Self {
         let identity = Identity::open(Box::new(disk.medium.clone())).expect("memory");
         let live = identity.record().live_directory.clone();
@@ -211,7 +211,7 @@ impl TestNode {
 
     async fn start_on(
         engine: Arc<dyn Engine>,
-        home: Option<Arc<dyn Home>>,
+        home: Option<Arc<dyn DatabaseHome>>,
         medium: &MemoryIdentity,
         address: &str,
         settings: ClusterSettings,
@@ -259,7 +259,7 @@ impl TestNode {
     }
 
     pub async fn next(&mut self) -> ShardNotice {
-        tokio::time::timeout(PATIENCE, self.notices.recv()).await.expect("in time").expect("port open")
+        tokio::time::timeout(TIMEOUT, self.notices.recv()).await.expect("in time").expect("port open")
     }
 
     /// Waits until `count` proposals are settled.
@@ -287,7 +287,7 @@ impl TestNode {
 
 async fn bind(address: &str) -> TcpListener {
     // The port of a node just killed may still be held by its server's last connection.
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + TIMEOUT;
     loop {
         match TcpListener::bind(address).await {
             Ok(listener) => return listener,
@@ -299,7 +299,7 @@ async fn bind(address: &str) -> TcpListener {
 
 /// Polls until the condition holds, and panics on timeout.
 pub async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let until = Instant::now() + PATIENCE;
+    let until = Instant::now() + TIMEOUT;
     while !holds() {
         assert!(Instant::now() < until, "not in time: {what}");
         tokio::time::sleep(Duration::from_millis(5)).await;

@@ -52,7 +52,7 @@ pub struct World {
     pub out: String,
     pub seen: Vec<Seen>,
     /// True if disks acknowledge syncs without performing them, so that a crash loses acknowledged writes.
-    pub lying: bool,
+    pub lossy_disks: bool,
 }
 
 /// An observed output of a node: a proposal's outcome, a read's result or a role change.
@@ -156,7 +156,7 @@ impl World {
         self.perform(id, fx);
     }
 
-    pub fn say(&mut self, text: std::fmt::Arguments<'_>) {
+    pub fn log_line(&mut self, text: std::fmt::Arguments<'_>) {
         writeln!(self.out, "{text}").expect("string");
     }
 
@@ -173,23 +173,23 @@ impl World {
         answers.reads.extend(fx.reads_failed.into_iter().map(|(r, e)| (r, Err(e))));
         if let Some(role) = fx.role {
             self.seen.push(Seen::Role { node: id, term: role.term, role: role.role });
-            self.say(format_args!("n{id} {}", show_role(role.role, role.term)));
+            self.log_line(format_args!("n{id} {}", show_role(role.role, role.term)));
         }
         self.show(id, answers);
         for (lane, last) in fx.closed_lanes {
-            self.say(format_args!("n{id} lane {} closed, last index {last}", lane.activation));
+            self.log_line(format_args!("n{id} lane {} closed, last index {last}", lane.activation));
         }
         for (_, result) in fx.transfers {
-            self.say(format_args!("n{id} transfer: {result:?}"));
+            self.log_line(format_args!("n{id} transfer: {result:?}"));
         }
         if let Some(q) = fx.quarantine {
-            self.say(format_args!("n{id} quarantined: {}", q.reason));
+            self.log_line(format_args!("n{id} quarantined: {}", q.reason));
         }
         if fx.refused > 0 {
-            self.say(format_args!("n{id} refused {} message(s)", fx.refused));
+            self.log_line(format_args!("n{id} refused {} message(s)", fx.refused));
         }
         if let Some((term, index)) = fx.synced
-            && !self.lying
+            && !self.lossy_disks
         {
             let n = self.nodes.get_mut(&id).expect("known");
             n.identity.update(|r| (r.synced_term, r.synced_index) = (term, index)).expect("memory");
@@ -218,7 +218,9 @@ impl World {
         let (sequence, lower) = (p.sequence, p.lower);
         self.write(id, p);
         if let Some((term, index)) = lower {
-            self.say(format_args!("n{id} cuts its log; identity lowered to index {index} of term {term}"));
+            self.log_line(format_args!(
+                "n{id} cuts its log; identity lowered to index {index} of term {term}"
+            ));
         }
         self.feed(id, vec![Event::Persisted(sequence)]);
     }
@@ -226,7 +228,7 @@ impl World {
     /// Writes an append to the node's disk without reporting it.
     pub fn write(&mut self, id: u64, p: Persist) {
         let n = self.nodes.get_mut(&id).expect("known");
-        if (p.lower.is_some() || p.voted) && !self.lying {
+        if (p.lower.is_some() || p.voted) && !self.lossy_disks {
             n.identity
                 .update(|r| {
                     if let Some((term, index)) = p.lower {
@@ -238,7 +240,7 @@ impl World {
                 })
                 .expect("memory");
         }
-        n.log.persist(p.entries, p.hard_state, !self.lying).expect("memory");
+        n.log.persist(p.entries, p.hard_state, !self.lossy_disks).expect("memory");
     }
 
     pub fn apply(&mut self, id: u64) {
@@ -259,7 +261,7 @@ impl World {
                     entity: EntityKey::parse("case/1").ok(),
                     sent: Vec::new(),
                     timers: Vec::new(),
-                    moved: true,
+                    changed: true,
                 })
                 .collect(),
             ..AppliedSlice::default()
@@ -281,7 +283,7 @@ impl World {
                 ProposalOutcome::Applied { index } => format!("applied at {index}"),
                 other => format!("{other:?}"),
             };
-            self.say(format_args!("n{id} lane {} seq {}: {what}", s.lane.activation, s.seq));
+            self.log_line(format_args!("n{id} lane {} seq {}: {what}", s.lane.activation, s.seq));
         }
         for (request, result) in answers.reads {
             self.seen.push(Seen::Read { node: id, id: request.id, result });
@@ -289,7 +291,7 @@ impl World {
                 ReadId::Shard { ticket, .. } => format!("ticket {ticket}"),
                 ReadId::Call(call) => format!("read {call}"),
             };
-            self.say(format_args!("n{id} {name}: {result:?}"));
+            self.log_line(format_args!("n{id} {name}: {result:?}"));
         }
     }
 

@@ -29,7 +29,7 @@ pub enum Usage {
 
 /// The parameters of a certificate to issue.
 #[derive(Debug, Clone)]
-pub struct Wanted<'a> {
+pub struct CertificateSpec<'a> {
     /// The subject's organisation. Like `name`, it is only informational.
     pub organisation: &'a str,
     pub name: &'a str,
@@ -94,14 +94,14 @@ impl Authority {
         self.issuer.key().serialize_pem()
     }
 
-    pub fn issue(&self, wanted: &Wanted<'_>) -> Result<Issued, Error> {
+    pub fn issue(&self, spec: &CertificateSpec<'_>) -> Result<Issued, Error> {
         let key = KeyPair::generate()?;
         let mut parameters = CertificateParams::default();
-        parameters.distinguished_name = subject(wanted.organisation, wanted.name);
+        parameters.distinguished_name = subject(spec.organisation, spec.name);
         parameters.is_ca = IsCa::ExplicitNoCa;
         parameters.use_authority_key_identifier_extension = true;
         parameters.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        parameters.extended_key_usages = match wanted.usage {
+        parameters.extended_key_usages = match spec.usage {
             Usage::Client => vec![ExtendedKeyUsagePurpose::ClientAuth],
             Usage::Server => vec![ExtendedKeyUsagePurpose::ServerAuth],
             Usage::Peer => vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth],
@@ -109,11 +109,11 @@ impl Authority {
         let serial = serial_number();
         parameters.serial_number = Some(serial.clone());
         let now = SystemTime::now();
-        let ends = now + wanted.valid;
+        let ends = now + spec.valid;
         parameters.not_before = (now - BACKDATED).into();
         parameters.not_after = ends.into();
-        parameters.subject_alt_names.push(SanType::URI(wanted.uri.try_into()?));
-        for host in wanted.hosts {
+        parameters.subject_alt_names.push(SanType::URI(spec.uri.try_into()?));
+        for host in spec.hosts {
             parameters.subject_alt_names.push(match host.parse::<IpAddr>() {
                 Ok(address) => SanType::IpAddress(address),
                 Err(_) => SanType::DnsName(host.as_str().try_into()?),

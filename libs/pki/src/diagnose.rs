@@ -1,7 +1,7 @@
 //! Checks a program's own certificate, so that its holder learns of problems before peers reject it.
 
 use crate::{
-    info::{Validity, moment, name_of, parse},
+    info::{Validity, format_time, name_of, parse},
     trust::{Purpose, Trust},
 };
 use rustls::{CertificateError, Error, sign::CertifiedKey};
@@ -15,7 +15,7 @@ use x509_parser::extensions::GeneralName;
 
 /// A current or upcoming problem with a certificate, key or revocation list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Remark {
+pub struct Diagnostic {
     /// True if the problem already causes rejections, and false for a warning.
     pub fault: bool,
     /// The problem, its consequence and its remedy, worded to follow the file name.
@@ -24,7 +24,7 @@ pub struct Remark {
     pub path: Option<PathBuf>,
 }
 
-impl Remark {
+impl Diagnostic {
     pub fn fault(text: impl Into<String>) -> Self {
         Self { fault: true, text: text.into(), path: None }
     }
@@ -39,7 +39,7 @@ impl Remark {
     }
 }
 
-impl fmt::Display for Remark {
+impl fmt::Display for Diagnostic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.path {
             Some(path) => write!(f, "{} {}", path.display(), self.text),
@@ -61,18 +61,18 @@ pub enum Role<'a> {
 
 /// Returns the problems for which peers would reject a certificate, and a warning if it expires soon. The
 /// holder's certificate must be first in `chain`.
-pub fn remarks(chain: &[CertificateDer<'_>], role: Role<'_>, now: i64) -> Vec<Remark> {
+pub fn diagnostics(chain: &[CertificateDer<'_>], role: Role<'_>, now: i64) -> Vec<Diagnostic> {
     let Some((leaf, rest)) = chain.split_first() else { return Vec::new() };
-    let Some(parsed) = parse(leaf) else { return vec![Remark::fault("cannot be read")] };
-    let mut remarks = Vec::new();
+    let Some(parsed) = parse(leaf) else { return vec![Diagnostic::fault("cannot be read")] };
+    let mut diagnostics = Vec::new();
     let validity = Validity::of(leaf);
     let past = validity.and_then(|validity| validity.fault(now));
-    let counts = past.is_none();
+    let in_period = past.is_none();
     if let Some(past) = past {
-        remarks.push(Remark::fault(format!("{past}: nobody accepts it; have a new one issued")));
+        diagnostics.push(Diagnostic::fault(format!("{past}: nobody accepts it; have a new one issued")));
     } else if let Some(validity) = validity.filter(|validity| validity.ends_soon(now)) {
-        let ends = moment(validity.ends);
-        remarks.push(Remark::warning(format!("ends on {ends}: have a new one issued before")));
+        let ends = format_time(validity.ends);
+        diagnostics.push(Diagnostic::warning(format!("ends on {ends}: have a new one issued before")));
     }
     let (server, client) = match role {
         Role::Client => (false, true),
@@ -89,26 +89,28 @@ pub fn remarks(chain: &[CertificateDer<'_>], role: Role<'_>, now: i64) -> Vec<Re
                 .collect();
         if !lacking.is_empty() && !usage.any {
             let lacking = lacking.join(", ");
-            remarks.push(Remark::fault(format!(
+            diagnostics.push(Diagnostic::fault(format!(
                 "is not meant for this: have it issued with extendedKeyUsage = {lacking}"
             )));
         }
     }
     match role {
         Role::Client => {}
-        Role::Server { hosts } => remarks.extend(not_dialled(leaf, hosts)),
+        Role::Server { hosts } => diagnostics.extend(check_hosts(leaf, hosts)),
         // Skip this if a problem with validity or purpose was already reported.
-        Role::Peer { trust } if remarks.iter().all(|remark| !remark.fault) && counts => {
+        Role::Peer { trust } if diagnostics.iter().all(|diagnostic| !diagnostic.fault) && in_period => {
             let at = UnixTime::since_unix_epoch(Duration::from_secs(u64::try_from(now).unwrap_or_default()));
             match trust.verify(Purpose::Server, leaf, rest, at) {
-                // `Other` is a problem with a revocation list, which `Trust::remarks` reports.
+                // `Other` is a problem with a revocation list, which `Trust::diagnostics` reports.
                 Ok(()) | Err(Error::InvalidCertificate(CertificateError::Other(_))) => {}
-                Err(error) => remarks.push(Remark::fault(refused(&parsed.issuer().to_string(), &error))),
+                Err(error) => {
+                    diagnostics.push(Diagnostic::fault(refused(&parsed.issuer().to_string(), &error)))
+                }
             }
         }
         Role::Peer { .. } => {}
     }
-    remarks
+    diagnostics
 }
 
 fn refused(issuer: &str, error: &Error) -> String {
@@ -125,10 +127,10 @@ fn refused(issuer: &str, error: &Error) -> String {
 }
 
 /// Returns one problem that lists the hosts which the certificate does not cover, if there are any.
-fn not_dialled(leaf: &CertificateDer<'_>, hosts: &[String]) -> Option<Remark> {
+fn check_hosts(leaf: &CertificateDer<'_>, hosts: &[String]) -> Option<Diagnostic> {
     let named = hosts_of(leaf);
     if named.is_empty() {
-        return Some(Remark::fault(
+        return Some(Diagnostic::fault(
             "names no host: clients look for the name they dial among its subject alternative names (DNS, IP), not in its subject",
         ));
     }
@@ -143,7 +145,7 @@ fn not_dialled(leaf: &CertificateDer<'_>, hosts: &[String]) -> Option<Remark> {
         .collect();
     let (lacking, named) = (lacking.join(", "), named.join(", "));
     (!lacking.is_empty()).then(|| {
-        Remark::fault(format!(
+        Diagnostic::fault(format!(
             "is for {named}, but clients are told to dial {lacking}: have it issued for that too, or name another address"
         ))
     })

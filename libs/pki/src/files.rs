@@ -2,7 +2,7 @@
 //! without a byte order mark or indentation, and with any line endings. For other formats, the error names
 //! the format and explains how to convert it.
 
-use crate::diagnose::Remark;
+use crate::diagnose::Diagnostic;
 use rustls_pki_types::{
     CertificateDer, CertificateRevocationListDer, PrivateKeyDer,
     pem::{PemObject, SectionKind},
@@ -26,24 +26,24 @@ pub fn read(path: &Path) -> io::Result<Vec<u8>> {
 }
 
 /// Returns a warning if a key file is accessible to other users or writable by its group.
-pub fn rights(key: &Path) -> Option<Remark> {
+pub fn check_permissions(key: &Path) -> Option<Diagnostic> {
     let mode = fs::metadata(key).ok()?.permissions().mode();
     (mode & 0o037 != 0).then(|| {
-        Remark::warning("can be read or written by others on this machine: chmod 0640, or 0600").of(key)
+        Diagnostic::warning("can be read or written by others on this machine: chmod 0640, or 0600").of(key)
     })
 }
 
 /// Writes a file atomically. If `secret` is set, only its owner can read it.
 pub fn write(path: &Path, text: &str, secret: bool) -> io::Result<()> {
-    let mut beside = path.as_os_str().to_owned();
-    beside.push(".new");
+    let mut temp = path.as_os_str().to_owned();
+    temp.push(".new");
     // A leftover from an interrupted run may have other permissions.
-    let _ = fs::remove_file(&beside);
+    let _ = fs::remove_file(&temp);
     let mode = if secret { 0o600 } else { 0o644 };
-    let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&beside)?;
+    let mut file = fs::OpenOptions::new().write(true).create_new(true).mode(mode).open(&temp)?;
     file.write_all(text.as_bytes())?;
     file.sync_all()?;
-    fs::rename(&beside, path)
+    fs::rename(&temp, path)
 }
 
 /// Parses all certificates in a file, in order. Fails if there are none.
@@ -73,10 +73,10 @@ pub fn key(bytes: &[u8]) -> Result<PrivateKeyDer<'static>, String> {
             .map_err(|_| "holds no private key in PEM, nor a plain one in DER".to_owned());
     };
     if text.contains("Proc-Type: 4,ENCRYPTED") {
-        return Err(instead_of("private key", "ENCRYPTED PRIVATE KEY"));
+        return Err(wrong_kind_message("private key", "ENCRYPTED PRIVATE KEY"));
     }
     PrivateKeyDer::from_pem_slice(text.as_bytes()).map_err(|error| match error {
-        rustls_pki_types::pem::Error::NoItemsFound => nothing("private key", &text),
+        rustls_pki_types::pem::Error::NoItemsFound => not_found_message("private key", &text),
         error => format!("holds no private key in PEM that can be read: {error}"),
     })
 }
@@ -91,7 +91,7 @@ fn sections(bytes: &[u8], what: &str, wanted: SectionKind) -> Result<Vec<Vec<u8>
             found.push(der);
         }
     }
-    if found.is_empty() { Err(nothing(what, &text)) } else { Ok(found) }
+    if found.is_empty() { Err(not_found_message(what, &text)) } else { Ok(found) }
 }
 
 /// Decodes a PEM file to text with each line trimmed. Returns `None` if the file is DER.
@@ -114,16 +114,16 @@ fn text(bytes: &[u8]) -> Option<String> {
     Some(lines.join("\n"))
 }
 
-fn nothing(what: &str, text: &str) -> String {
+fn not_found_message(what: &str, text: &str) -> String {
     let label = |line: &'_ str| Some(line.strip_prefix("-----BEGIN ")?.trim_end_matches('-').to_owned());
     match text.lines().find_map(label) {
-        Some(found) => instead_of(what, &found),
+        Some(found) => wrong_kind_message(what, &found),
         None if text.trim().is_empty() => format!("holds no {what} in PEM: it is empty"),
         None => format!("holds no {what} in PEM: no line begins with -----BEGIN"),
     }
 }
 
-fn instead_of(what: &str, found: &str) -> String {
+fn wrong_kind_message(what: &str, found: &str) -> String {
     let remedy = match found {
         "ENCRYPTED PRIVATE KEY" => {
             "nobody is there to type its passphrase; `openssl pkey -in FILE -out NEW` writes it without one"

@@ -35,16 +35,16 @@ impl Validity {
     /// Returns a message if the certificate has expired or is not valid yet.
     pub fn fault(self, now: i64) -> Option<String> {
         if now > self.ends {
-            return Some(format!("ended on {}", moment(self.ends)));
+            return Some(format!("ended on {}", format_time(self.ends)));
         }
-        let (begins, clock) = (moment(self.begins), moment(now));
+        let (begins, clock) = (format_time(self.begins), format_time(now));
         (now < self.begins)
             .then(|| format!("is not valid before {begins}, and this machine's clock says {clock}"))
     }
 }
 
 /// Formats Unix seconds for display, as in `2026-12-23 01:50 UTC`.
-pub fn moment(seconds: i64) -> String {
+pub fn format_time(seconds: i64) -> String {
     let since = Duration::from_secs(u64::try_from(seconds).unwrap_or_default());
     // The formatter supports years only up to 9999.
     let time = SystemTime::UNIX_EPOCH + since.min(Duration::from_secs(253_402_300_799));

@@ -17,9 +17,9 @@ mod info;
 mod lists;
 mod trust;
 
-pub use authority::{Authority, Issued, Revoked, Usage, Wanted};
-pub use diagnose::{Remark, Role, pair, remarks};
-pub use info::{Validity, moment, name_of, serial_of};
+pub use authority::{Authority, CertificateSpec, Issued, Revoked, Usage};
+pub use diagnose::{Diagnostic, Role, diagnostics, pair};
+pub use info::{Validity, format_time, name_of, serial_of};
 pub use lists::RevocationList;
 pub use trust::{ClientVerifier, Purpose, Trust};
 

@@ -1,6 +1,6 @@
 //! A certificate revocation list (CRL): its scope, its age and its signer.
 
-use crate::info::{moment, parse};
+use crate::info::{format_time, parse};
 use rustls_pki_types::{CertificateDer, CertificateRevocationListDer};
 use std::path::{Path, PathBuf};
 use webpki::{CertRevocationList, OwnedCertRevocationList};
@@ -29,7 +29,7 @@ pub struct RevocationList {
     /// any.
     key: Option<Vec<u8>>,
     /// True if a known authority signed the list.
-    vouched: bool,
+    verified: bool,
 }
 
 impl RevocationList {
@@ -72,7 +72,7 @@ impl RevocationList {
             issuer: fields.issuer().to_string(),
             age: (fields.last_update().timestamp(), number.len(), number),
             next_update: fields.next_update().map_or(i64::MAX, |time| time.timestamp()),
-            vouched: signer.is_some(),
+            verified: signer.is_some(),
             key: signer.or_else(|| key_id.map(|id| id.0.to_vec())),
             parsed: parsed.into(),
         })
@@ -81,7 +81,7 @@ impl RevocationList {
     /// Returns true if both lists cover the same certificates, so that the later supersedes the earlier. One
     /// authority can have several current lists: one per key after a key renewal, or one per distribution
     /// point.
-    fn same(&self, other: &Self) -> bool {
+    fn same_scope(&self, other: &Self) -> bool {
         self.parsed.issuer() == other.parsed.issuer()
             && self.key.is_some()
             && self.key == other.key
@@ -89,23 +89,23 @@ impl RevocationList {
     }
 
     /// Returns true if one of the configured authorities signed the list.
-    pub(crate) fn is_vouched(&self) -> bool {
-        self.vouched
+    pub(crate) fn is_verified(&self) -> bool {
+        self.verified
     }
 
     /// Returns true if the list was signed with `key`, the public key from an authority's certificate.
     pub(crate) fn is_signed_with(&self, key: &[u8]) -> bool {
-        self.vouched && self.key.as_deref() == Some(key)
+        self.verified && self.key.as_deref() == Some(key)
     }
 
     /// Returns true if this list covers the same certificates as `other` and is at least as new.
     pub(crate) fn replaces(&self, other: &Self) -> bool {
-        self.same(other) && self.age >= other.age
+        self.same_scope(other) && self.age >= other.age
     }
 
     /// Returns true if this list covers the same certificates as `other` and is older.
     pub(crate) fn is_older(&self, other: &Self) -> bool {
-        self.same(other) && self.age < other.age
+        self.same_scope(other) && self.age < other.age
     }
 
     pub(crate) fn newest_first(&self, other: &Self) -> std::cmp::Ordering {
@@ -113,7 +113,7 @@ impl RevocationList {
     }
 
     /// Returns true if the list has expired. The certificates that it covers are then rejected.
-    pub fn is_over(&self, now: i64) -> bool {
+    pub fn is_expired(&self, now: i64) -> bool {
         now >= self.next_update
     }
 
@@ -126,7 +126,7 @@ impl RevocationList {
 
     /// Formats the list's expiry time for display.
     pub fn until(&self) -> String {
-        moment(self.next_update)
+        format_time(self.next_update)
     }
 }
 

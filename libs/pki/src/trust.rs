@@ -4,8 +4,8 @@
 //! that has renewed its key also has two valid lists, each for the certificates under one key.
 
 use crate::{
-    diagnose::Remark,
-    info::{Validity, moment, name_of, parse},
+    diagnose::Diagnostic,
+    info::{Validity, format_time, name_of, parse},
     lists::RevocationList,
 };
 use rustls::{
@@ -40,17 +40,17 @@ pub struct Trust {
 
 /// The reason why a certificate's revocation status cannot be determined. Such a certificate is rejected.
 #[derive(thiserror::Error)]
-enum Unclear {
+enum RevocationUnknown {
     #[error("no revocation list tells of the certificates of its authority")]
-    Untold,
+    NoList,
     #[error("the revocation list that tells of it was over on {0}")]
-    Over(String),
+    Expired(String),
     #[error("{0}")]
     Other(webpki::Error),
 }
 
 /// rustls prints foreign errors with `Debug`, so make that readable in logs.
-impl fmt::Debug for Unclear {
+impl fmt::Debug for RevocationUnknown {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
@@ -69,13 +69,13 @@ impl Trust {
                 .map_err(|error| format!("{} is no authority's certificate: {error}", name_of(authority)))?;
         }
         lists.sort_by(RevocationList::newest_first);
-        let mut kept: Vec<RevocationList> = Vec::new();
+        let mut current: Vec<RevocationList> = Vec::new();
         for list in lists {
-            if !kept.iter().any(|newer| newer.replaces(&list)) {
-                kept.push(list);
+            if !current.iter().any(|newer| newer.replaces(&list)) {
+                current.push(list);
             }
         }
-        Ok(Self { authorities, roots, lists: kept })
+        Ok(Self { authorities, roots, lists: current })
     }
 
     pub fn authorities(&self) -> &[CertificateDer<'static>] {
@@ -102,10 +102,10 @@ impl Trust {
         chain: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<(), rustls::Error> {
-        self.judge(purpose, leaf, chain, now).map_err(rustls::Error::InvalidCertificate)
+        self.verify_chain(purpose, leaf, chain, now).map_err(rustls::Error::InvalidCertificate)
     }
 
-    fn judge(
+    fn verify_chain(
         &self,
         purpose: Purpose,
         leaf: &CertificateDer<'_>,
@@ -117,10 +117,10 @@ impl Trust {
             Purpose::Client => KeyUsage::client_auth(),
         };
         let algorithms = crate::provider().signature_verification_algorithms.all;
-        let end = EndEntityCert::try_from(leaf).map_err(told)?;
+        let end = EndEntityCert::try_from(leaf).map_err(to_rustls_error)?;
         let path: VerifiedPath<'_> = end
             .verify_for_usage(algorithms, &self.roots.roots, chain, now, usage, None, None)
-            .map_err(told)?;
+            .map_err(to_rustls_error)?;
         if self.lists.is_empty() {
             return Ok(());
         }
@@ -142,65 +142,70 @@ impl Trust {
                     | webpki::Error::InvalidCrlSignatureForPublicKey
                     | webpki::Error::InvalidSignatureForPublicKey,
                 ) => {}
-                Err(error) => return Err(told(error)),
+                Err(error) => return Err(to_rustls_error(error)),
             }
         }
-        Err(told(webpki::Error::UnknownRevocationStatus))
+        Err(to_rustls_error(webpki::Error::UnknownRevocationStatus))
     }
 
     /// Returns current and upcoming problems with the authorities and revocation lists.
-    pub fn remarks(&self, now: i64) -> Vec<Remark> {
-        let mut remarks = Vec::new();
+    pub fn diagnostics(&self, now: i64) -> Vec<Diagnostic> {
+        let mut diagnostics = Vec::new();
         for authority in &self.authorities {
             let (name, parsed) = (name_of(authority), parse(authority));
             let constraints = parsed.as_ref().and_then(|parsed| parsed.basic_constraints().ok().flatten());
             if constraints.as_ref().is_none_or(|found| !found.value.ca) {
-                remarks.push(Remark::warning(format!(
+                diagnostics.push(Diagnostic::warning(format!(
                     "{name} is not marked as an authority (basicConstraints CA:TRUE): it vouches for nobody but itself"
                 )));
             }
             if let Some(fault) = Validity::of(authority).and_then(|validity| validity.fault(now)) {
-                remarks.push(Remark::warning(format!(
+                diagnostics.push(Diagnostic::warning(format!(
                     "{name} {fault}: nodes go on, but other programs refuse what it issued; renew it"
                 )));
             }
-            let told = parsed.as_ref().is_some_and(|parsed| {
+            let to_rustls_error = parsed.as_ref().is_some_and(|parsed| {
                 let of_it = |list: &RevocationList| list.is_signed_with(parsed.public_key().raw);
                 self.lists.is_empty() || self.lists.iter().any(of_it)
             });
-            if !told {
+            if !to_rustls_error {
                 // An authority that may have intermediates might issue nothing directly, so that is only a
                 // warning.
-                let alone = constraints.is_some_and(|found| found.value.path_len_constraint == Some(0));
+                let issues_directly =
+                    constraints.is_some_and(|found| found.value.path_len_constraint == Some(0));
                 let text = format!(
                     "no revocation list of {name} is named: what it issued itself is refused while any list is"
                 );
-                remarks.push(if alone { Remark::fault(text) } else { Remark::warning(text) });
+                diagnostics.push(if issues_directly {
+                    Diagnostic::fault(text)
+                } else {
+                    Diagnostic::warning(text)
+                });
             }
         }
         for list in &self.lists {
             let (path, issuer) = (&list.path, &list.issuer);
-            if list.is_over(now) {
+            if list.is_expired(now) {
                 let text = format!("was over on {}: nobody is let in; put a current one there", list.until());
-                remarks.push(Remark::fault(text).of(path));
+                diagnostics.push(Diagnostic::fault(text).of(path));
             } else if list.ends_soon(now).is_some() {
                 let text = format!("ends on {}: nobody is let in then; put a newer one there", list.until());
-                remarks.push(Remark::warning(text).of(path));
+                diagnostics.push(Diagnostic::warning(text).of(path));
             }
-            if !list.is_vouched() {
+            if !list.is_verified() {
                 let text = format!(
                     "is of {issuer}, which is none of the authorities named here: it counts only for an authority below them"
                 );
-                remarks.push(Remark::warning(text).of(path));
+                diagnostics.push(Diagnostic::warning(text).of(path));
             }
         }
-        remarks
+        diagnostics
     }
 }
 
 /// Converts a webpki error to the rustls error that selects the TLS alert, from which the peer learns the
 /// reason.
-fn told(error: webpki::Error) -> CertificateError {
+fn to_rustls_error(error: webpki::Error) -> CertificateError {
     use webpki::Error as E;
     let unclear = |why| CertificateError::Other(OtherError(Arc::new(why)));
     match error {
@@ -211,12 +216,12 @@ fn told(error: webpki::Error) -> CertificateError {
         E::UnknownIssuer | E::InvalidSignatureForPublicKey => CertificateError::UnknownIssuer,
         E::RequiredEkuNotFoundContext(_) => CertificateError::InvalidPurpose,
         E::BadDer | E::BadDerTime | E::TrailingData(_) => CertificateError::BadEncoding,
-        E::UnknownRevocationStatus => unclear(Unclear::Untold),
+        E::UnknownRevocationStatus => unclear(RevocationUnknown::NoList),
         E::CrlExpired { next_update, .. } => {
             let over = i64::try_from(next_update.as_secs()).unwrap_or(i64::MAX);
-            unclear(Unclear::Over(moment(over)))
+            unclear(RevocationUnknown::Expired(format_time(over)))
         }
-        other => unclear(Unclear::Other(other)),
+        other => unclear(RevocationUnknown::Other(other)),
     }
 }
 

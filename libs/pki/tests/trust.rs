@@ -2,8 +2,8 @@
 //! diagnostics for a certificate's holder.
 
 use okno_pki::{
-    Authority, Purpose, Remark, RevocationList, Revoked, Role, Trust, Usage, Wanted, files, now, pair,
-    remarks,
+    Authority, CertificateSpec, Diagnostic, Purpose, RevocationList, Revoked, Role, Trust, Usage,
+    diagnostics, files, now, pair,
 };
 use rustls_pki_types::{CertificateDer, UnixTime};
 use std::{
@@ -30,7 +30,7 @@ struct Leaf {
 
 fn issue(authority: &Authority, usage: Usage, hosts: &[&str]) -> Leaf {
     let hosts: Vec<String> = hosts.iter().map(|host| (*host).to_owned()).collect();
-    let wanted = Wanted {
+    let wanted = CertificateSpec {
         organisation: "Sample region",
         name: "sample",
         usage,
@@ -67,7 +67,7 @@ fn trust(authorities: &[&Authority], lists: &[&str]) -> Trust {
 }
 
 /// Verifies a client certificate. Returns the error message, or an empty string if it is accepted.
-fn verdict(trust: &Trust, leaf: &Leaf) -> String {
+fn verify_error(trust: &Trust, leaf: &Leaf) -> String {
     let found = trust.verify(Purpose::Client, &leaf.chain[0], &leaf.chain[1..], UnixTime::now());
     found.err().map(|error| error.to_string()).unwrap_or_default()
 }
@@ -79,8 +79,8 @@ fn of_several_lists_of_one_issuer_the_newest_counts_wherever_it_stands() {
     let (old, new) = (list(&ours, &[]), list(&ours, &[&revoked]));
     for lists in [[&old[..], &new], [&new, &old]] {
         for trust in [trust(&[&ours], &lists), trust(&[&ours], &[&lists.concat()])] {
-            assert_eq!(verdict(&trust, &kept), "");
-            assert!(verdict(&trust, &revoked).contains("Revoked"), "{}", verdict(&trust, &revoked));
+            assert_eq!(verify_error(&trust, &kept), "");
+            assert!(verify_error(&trust, &revoked).contains("Revoked"), "{}", verify_error(&trust, &revoked));
             assert_eq!(trust.lists().len(), 1);
         }
     }
@@ -96,12 +96,12 @@ fn an_authority_with_a_renewed_key_has_a_list_for_each() {
     let (of_former, of_present) = (list(&former, &[&bad]), list(&present, &[]));
     for lists in [[&of_former[..], &of_present], [&of_present, &of_former]] {
         let trust = trust(&[&former, &present], &lists);
-        assert_eq!((verdict(&trust, &old), verdict(&trust, &new)), (String::new(), String::new()));
-        assert!(verdict(&trust, &bad).contains("Revoked"));
+        assert_eq!((verify_error(&trust, &old), verify_error(&trust, &new)), (String::new(), String::new()));
+        assert!(verify_error(&trust, &bad).contains("Revoked"));
     }
     let half = trust(&[&former, &present], &[&of_present]);
-    assert!(verdict(&half, &old).contains("no revocation list tells"), "{}", verdict(&half, &old));
-    let said = half.remarks(now());
+    assert!(verify_error(&half, &old).contains("no revocation list tells"), "{}", verify_error(&half, &old));
+    let said = half.diagnostics(now());
     assert!(
         matches!(&said[..], [one] if one.fault && one.text.contains("no revocation list of")),
         "{said:?}"
@@ -113,16 +113,16 @@ fn what_is_wrong_with_lists_is_told() {
     let (ours, others) = (authority("Sample CA"), authority("Other CA"));
     let leaf = issue(&ours, Usage::Client, &[]);
     let told = |trust: &Trust, at: i64, fault: bool, words: &str| {
-        let found = trust.remarks(at);
+        let found = trust.diagnostics(at);
         assert!(found.iter().any(|one| one.fault == fault && one.text.contains(words)), "{words}: {found:?}");
     };
     let foreign = trust(&[&ours], &[&list(&others, &[])]);
     told(&foreign, now(), false, "CN=Other CA, which is none of the authorities named here");
     told(&foreign, now(), true, "no revocation list of O=Sample region, CN=Sample CA is named");
-    assert!(verdict(&foreign, &leaf).contains("no revocation list tells"));
+    assert!(verify_error(&foreign, &leaf).contains("no revocation list tells"));
 
     let good = trust(&[&ours], &[&list(&ours, &[])]);
-    assert_eq!(good.remarks(now()), []);
+    assert_eq!(good.diagnostics(now()), []);
     told(&good, now() + 25 * 86_400, false, "ends on");
     told(&good, now() + 31 * 86_400, true, "was over on");
     told(&trust(&[&ours], &[]), now() + 4_000 * 86_400, false, "ended on");
@@ -202,7 +202,7 @@ fn what_is_no_certificate_or_key_is_named() {
 fn holders_are_told_what_others_will_refuse() {
     let (ours, others) = (authority("Sample CA"), authority("Other CA"));
     let told = |chain: &[CertificateDer<'_>], role: Role<'_>, at: i64, expected: &[(bool, &str)]| {
-        let found: Vec<Remark> = remarks(chain, role, at);
+        let found: Vec<Diagnostic> = diagnostics(chain, role, at);
         assert_eq!(found.len(), expected.len(), "{found:?}");
         for (remark, (fault, words)) in found.iter().zip(expected) {
             assert!(remark.fault == *fault && remark.text.contains(words), "{words}: {remark:?}");
@@ -280,9 +280,9 @@ fn the_example_with_openssl_makes_what_nodes_accept() {
     let lists = files::revocation_lists(&read("clients.crl")).expect("a list");
     let list = RevocationList::read(Path::new("clients.crl"), &lists[0], &authorities).expect("a good list");
     let clients = Trust::new(authorities, vec![list]).expect("an authority");
-    assert_eq!(clients.remarks(now()), []);
+    assert_eq!(clients.diagnostics(now()), []);
     let peers = Trust::new(chain("peers-ca.pem"), Vec::new()).expect("an authority");
-    assert_eq!(peers.remarks(now()), []);
+    assert_eq!(peers.diagnostics(now()), []);
 
     let at = UnixTime::now();
     let verify =
@@ -292,7 +292,7 @@ fn the_example_with_openssl_makes_what_nodes_accept() {
     let hosts = ["node1.example".to_owned(), "10.0.0.1".to_owned()];
     for (name, role) in [("server", Role::Server { hosts: &hosts }), ("peer", Role::Peer { trust: &peers })] {
         let chain = chain(&format!("{name}.pem"));
-        assert_eq!(remarks(&chain, role, now()), [], "{name}");
+        assert_eq!(diagnostics(&chain, role, now()), [], "{name}");
         pair(chain, &files::key(&read(&format!("{name}.key"))).expect("a key"))
             .expect("they belong together");
     }

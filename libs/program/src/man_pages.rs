@@ -22,9 +22,9 @@ pub fn write(mut command: Command, into: &Path) -> io::Result<()> {
 /// Writes the pages recursively, skipping `help` subcommands, for which `clap_mangen` would write about a
 /// hundred pages.
 fn write_pages(command: &Command, into: &Path) -> io::Result<()> {
-    let shown = |command: &&Command| !command.is_hide_set() && command.get_name() != "help";
-    for below in command.get_subcommands().filter(shown) {
-        write_pages(below, into)?;
+    let visible = |command: &&Command| !command.is_hide_set() && command.get_name() != "help";
+    for subcommand in command.get_subcommands().filter(visible) {
+        write_pages(subcommand, into)?;
     }
     clap_mangen::Man::new(command.clone()).generate_to(into).map(drop)
 }

@@ -50,7 +50,7 @@ impl<T: Value + PartialOrd> Bounds<T> {
 
 impl<T: Value> fmt::Display for Bounds<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let plain = |value: &T| value.shown().trim_matches('"').to_owned();
+        let plain = |value: &T| value.to_toml().trim_matches('"').to_owned();
         if let Some((value, means)) = &self.or {
             write!(f, "{} ({means}) or ", plain(value))?;
         }

@@ -40,14 +40,14 @@ impl Row {
 
 /// A validation error for one setting.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Wrong {
+pub struct InvalidSetting {
     /// The setting's dotted path.
     pub key: String,
     /// A description of the expected value.
     pub detail: String,
 }
 
-impl Wrong {
+impl InvalidSetting {
     pub fn new(key: &str, detail: impl Into<String>) -> Self {
         Self { key: key.to_owned(), detail: detail.into() }
     }
@@ -74,7 +74,7 @@ pub fn rows_of<T: Value>(
 ) -> Vec<Row> {
     let own = Row {
         key: String::new(),
-        default: if T::UNIT == TABLE { String::new() } else { value.shown() },
+        default: if T::UNIT == TABLE { String::new() } else { value.to_toml() },
         unit: unit.first().copied().unwrap_or(T::UNIT),
         bounds: bounds.first().map(ToString::to_string).unwrap_or_default(),
         about: if about.is_empty() { T::about() } else { sentence(about) },
@@ -175,9 +175,9 @@ macro_rules! section {
                 rows
             }
 
-            fn check(&self) -> Result<(), $crate::Wrong> {
+            fn check(&self) -> Result<(), $crate::InvalidSetting> {
                 $(
-                    $($bounds.check(&self.$field).map_err(|detail| $crate::Wrong::new(stringify!($field), detail))?;)?
+                    $($bounds.check(&self.$field).map_err(|detail| $crate::InvalidSetting::new(stringify!($field), detail))?;)?
                     $crate::Value::check(&self.$field).map_err(|wrong| wrong.under(stringify!($field)))?;
                 )+
                 $($check(self)?;)?

@@ -1,6 +1,6 @@
 //! The value types of settings, and their representation in the settings file.
 
-use crate::{Row, Wrong};
+use crate::{InvalidSetting, Row};
 use bytesize::ByteSize;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de::DeserializeOwned, de::Error as _};
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, time::Duration};
@@ -32,23 +32,23 @@ pub trait Value: Sized {
     }
 
     /// Validates a table and returns the error of its first invalid setting.
-    fn check(&self) -> Result<(), Wrong> {
+    fn check(&self) -> Result<(), InvalidSetting> {
         Ok(())
     }
 
     /// Formats the value as it is written in the settings file.
-    fn shown(&self) -> String {
+    fn to_toml(&self) -> String {
         if self.is_absent() {
             return String::new();
         }
-        toml::Value::try_from(Written(self)).expect("a setting is a value that TOML can hold").to_string()
+        toml::Value::try_from(AsSerde(self)).expect("a setting is a value that TOML can hold").to_string()
     }
 }
 
 /// An adapter that lets `serde` serialise a [`Value`].
-struct Written<'a, T>(&'a T);
+struct AsSerde<'a, T>(&'a T);
 
-impl<T: Value> Serialize for Written<'_, T> {
+impl<T: Value> Serialize for AsSerde<'_, T> {
     fn serialize<S: Serializer>(&self, output: S) -> Result<S::Ok, S::Error> {
         self.0.write(output)
     }
@@ -206,7 +206,7 @@ impl<T: Value + Default + Serialize + DeserializeOwned> Value for Vec<T> {
         T::default().rows()
     }
 
-    fn check(&self) -> Result<(), Wrong> {
+    fn check(&self) -> Result<(), InvalidSetting> {
         let mut places = self.iter().zip(1..);
         places.try_for_each(|(value, place)| value.check().map_err(|wrong| wrong.under(&place.to_string())))
     }
@@ -232,7 +232,7 @@ impl<T: Value + Default + Serialize + DeserializeOwned> Value for BTreeMap<Strin
         T::default().rows().into_iter().map(|row| row.under("<name>")).collect()
     }
 
-    fn check(&self) -> Result<(), Wrong> {
+    fn check(&self) -> Result<(), InvalidSetting> {
         self.iter().try_for_each(|(name, value)| value.check().map_err(|wrong| wrong.under(name)))
     }
 }
@@ -250,15 +250,15 @@ mod tests {
     fn what_is_written_reads_the_same() {
         for bytes in [0, 1, 1_000, 1_500_000, 64 << 20, (4 << 30) + 1] {
             let size = ByteSize(bytes);
-            assert_eq!(read(&size.shown()), Ok(size), "{}", size.shown());
+            assert_eq!(read(&size.to_toml()), Ok(size), "{}", size.to_toml());
         }
         for time in [Duration::ZERO, Duration::from_millis(1_500), Duration::from_secs(90_061)] {
-            assert_eq!(read(&time.shown()), Ok(time));
+            assert_eq!(read(&time.to_toml()), Ok(time));
         }
         let list = vec!["a\"b".to_owned(), String::new()];
-        assert_eq!(read(&list.shown()), Ok(list));
-        assert_eq!(None::<PathBuf>.shown(), "");
-        assert_eq!(ByteSize::mib(64).shown(), "\"64 MiB\"");
+        assert_eq!(read(&list.to_toml()), Ok(list));
+        assert_eq!(None::<PathBuf>.to_toml(), "");
+        assert_eq!(ByteSize::mib(64).to_toml(), "\"64 MiB\"");
     }
 
     #[test]

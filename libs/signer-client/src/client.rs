@@ -17,7 +17,7 @@ use crate::contract::{
 
 const CONNECTIONS: usize = 8;
 /// Base timeout of a call, including the wait for a connection. Time for the content is added to it.
-const PATIENCE: Duration = Duration::from_secs(20);
+const BASE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The slowest signer throughput that the timeout allows for, in bytes per second.
 const SLOWEST: u64 = 1 << 20;
 
@@ -56,7 +56,7 @@ pub struct Signer(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     socket: PathBuf,
-    places: Semaphore,
+    permits: Semaphore,
     idle: Mutex<Vec<Connection>>,
 }
 
@@ -71,7 +71,7 @@ impl Signer {
     pub fn new(socket: impl Into<PathBuf>) -> Self {
         Self(Arc::new(Shared {
             socket: socket.into(),
-            places: Semaphore::new(CONNECTIONS),
+            permits: Semaphore::new(CONNECTIONS),
             idle: Mutex::default(),
         }))
     }
@@ -171,8 +171,8 @@ impl Signer {
         let away = |why: &dyn std::fmt::Display| Error::Away(format!("{}: {why}", self.0.socket.display()));
         let mut line = serde_json::to_vec(&Request { call, length }).map_err(|error| away(&error))?;
         line.push(b'\n');
-        let patience = PATIENCE + Duration::from_secs(length / SLOWEST);
-        let answer = tokio::time::timeout(patience, self.exchange(&line, content)).await;
+        let time_limit = BASE_TIMEOUT + Duration::from_secs(length / SLOWEST);
+        let answer = tokio::time::timeout(time_limit, self.exchange(&line, content)).await;
         let answer = answer.map_err(|_| away(&"no answer in time"))?.map_err(|error| away(&error))?;
         match serde_json::from_slice(&answer)
             .map_err(|error| away(&format!("an answer outside the contract: {error}")))?
@@ -184,19 +184,19 @@ impl Signer {
     }
 
     async fn exchange(&self, line: &[u8], mut content: Content<'_>) -> io::Result<Vec<u8>> {
-        let _place = self.0.places.acquire().await.map_err(io::Error::other)?;
-        let kept = self.idle().pop().filter(|_| matches!(content, Content::Bytes(_)));
+        let _place = self.0.permits.acquire().await.map_err(io::Error::other)?;
+        let pooled = self.idle().pop().filter(|_| matches!(content, Content::Bytes(_)));
         // A pooled connection may have been closed. Calls have no side effects, so in-memory content can be
         // resent. A stream cannot be read twice, so it always uses a new connection, which replaces a pooled
         // one.
-        if let Some(mut connection) = kept
-            && let Ok(answer) = ask(&mut connection, line, &mut content).await
+        if let Some(mut connection) = pooled
+            && let Ok(answer) = round_trip(&mut connection, line, &mut content).await
         {
             self.idle().push(connection);
             return Ok(answer);
         }
         let mut connection = BufReader::new(UnixStream::connect(&self.0.socket).await?);
-        let answer = ask(&mut connection, line, &mut content).await?;
+        let answer = round_trip(&mut connection, line, &mut content).await?;
         self.idle().push(connection);
         Ok(answer)
     }
@@ -216,7 +216,11 @@ fn bounded(bytes: &[u8]) -> Result<Base64, Error> {
     Ok(Base64(bytes.to_vec()))
 }
 
-async fn ask(connection: &mut Connection, line: &[u8], content: &mut Content<'_>) -> io::Result<Vec<u8>> {
+async fn round_trip(
+    connection: &mut Connection,
+    line: &[u8],
+    content: &mut Content<'_>,
+) -> io::Result<Vec<u8>> {
     connection.write_all(line).await?;
     match content {
         Content::Bytes(bytes) => connection.write_all(bytes).await?,

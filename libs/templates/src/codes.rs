@@ -46,7 +46,7 @@ pub fn barcode(text: &str) -> Result<Value, Error> {
         }
         at += run.len();
     }
-    Ok(picture("barcode", at + QUIET, 1, &bars))
+    Ok(svg("barcode", at + QUIET, 1, &bars))
 }
 
 /// Renders a QR code as SVG, or nothing for an empty text. The style sheet must add the quiet zone.
@@ -57,7 +57,7 @@ pub fn qr(state: &State<'_, '_>, text: &str) -> Result<Value, Error> {
     state.consume_fuel(QR_FUEL)?;
     let code = (text.len() <= QR_MAX).then(|| QrCode::new(text).ok()).flatten();
     let code = code.ok_or_else(|| invalid("a QR code holds up to 200 bytes"))?;
-    Ok(squares(&code))
+    Ok(qr_svg(&code))
 }
 
 /// Renders a [`crate::payment`] string as a QR code. It forces byte mode, because the library would encode
@@ -71,17 +71,17 @@ pub fn payment_qr(state: &State<'_, '_>, line: &str) -> Result<Value, Error> {
     };
     let bits = (bytes.len() < 2_000).then(|| (1..=PAYMENT_VERSION_MAX).find_map(fits)).flatten();
     let code = bits.and_then(|bits| QrCode::with_bits(bits, EcLevel::M).ok());
-    Ok(squares(&code.ok_or_else(|| invalid("the code of a payment holds up to 1,370 bytes"))?))
+    Ok(qr_svg(&code.ok_or_else(|| invalid("the code of a payment holds up to 1,370 bytes"))?))
 }
 
-fn squares(code: &QrCode) -> Value {
+fn qr_svg(code: &QrCode) -> Value {
     let width = code.width();
     let dark = code.to_colors().into_iter().enumerate().filter(|(_, colour)| *colour == Color::Dark);
-    let squares: String = dark.map(|(at, _)| format!("M{} {}h1v1h-1z", at % width, at / width)).collect();
-    picture("qr", width, width, &squares)
+    let qr_svg: String = dark.map(|(at, _)| format!("M{} {}h1v1h-1z", at % width, at / width)).collect();
+    svg("qr", width, width, &qr_svg)
 }
 
-fn picture(class: &str, width: usize, height: usize, path: &str) -> Value {
+fn svg(class: &str, width: usize, height: usize, path: &str) -> Value {
     Value::from_safe_string(format!(
         "<svg class=\"{class}\" viewBox=\"0 0 {width} {height}\" preserveAspectRatio=\"none\" \
          shape-rendering=\"crispEdges\" aria-hidden=\"true\"><path d=\"{path}\"/></svg>"

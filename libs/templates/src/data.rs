@@ -56,13 +56,13 @@ pub struct Consultation {
     pub printed: Act,
     /// The service discussed. Its fields are empty for general advice.
     pub service: Service,
-    pub documents: Vec<Needed>,
+    pub documents: Vec<RequiredDocument>,
     pub note: String,
 }
 
 /// A document that a service requires.
 #[derive(Debug, Clone, Default, Serialize)]
-pub struct Needed {
+pub struct RequiredDocument {
     pub name: String,
     /// A phrase that says whether an original or a copy is needed.
     pub form: String,

@@ -38,7 +38,7 @@ const TEXT: Bounds = Bounds { fuel: 10_000, bytes: TEXT_BYTES_MAX, html: false }
 pub fn render_html(source: &str, data: &impl Serialize) -> Result<String, Error> {
     let body = render(source, data, &SHEET)?;
     markup::check(&body, source)?;
-    Ok(format!("{}{body}\n", markup::OPENING))
+    Ok(format!("{}{body}\n", markup::PREAMBLE))
 }
 
 /// Renders plain text without escaping. An undefined variable is an error. The call blocks for a few

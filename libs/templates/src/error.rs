@@ -48,10 +48,10 @@ impl Error {
             _ => ("это не удаётся вычислить", "this cannot be worked out"),
         };
         let place = error.range().and_then(|range| source.get(range));
-        let facts = [place, error.detail()].into_iter().flatten();
-        let facts: String =
-            facts.map(|fact| format!(" ({})", fact.chars().take(120).collect::<String>())).collect();
-        Self::new(error.line(), format!("{ru}{facts}"), format!("{en}{facts}"))
+        let details = [place, error.detail()].into_iter().flatten();
+        let details: String =
+            details.map(|fact| format!(" ({})", fact.chars().take(120).collect::<String>())).collect();
+        Self::new(error.line(), format!("{ru}{details}"), format!("{en}{details}"))
     }
 }
 

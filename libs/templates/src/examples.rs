@@ -4,8 +4,8 @@
 use crate::{
     Form,
     data::{
-        Act, Applicant, Case, Consultation, Document, Needed, Office, Original, Outcome, Party, Payee, Payer,
-        Payment, Register, RegisterRow, Service, Ticket,
+        Act, Applicant, Case, Consultation, Document, Office, Original, Outcome, Party, Payee, Payer,
+        Payment, Register, RegisterRow, RequiredDocument, Service, Ticket,
     },
     payment,
 };
@@ -50,7 +50,7 @@ pub fn ticket() -> Ticket {
 }
 
 pub fn consultation() -> Consultation {
-    let needed = |name: &str, form: &str, need: &str| Needed {
+    let needed = |name: &str, form: &str, need: &str| RequiredDocument {
         name: name.into(),
         form: form.into(),
         need: need.into(),

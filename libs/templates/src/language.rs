@@ -45,7 +45,7 @@ const FILTERS: &[&str] = &[
 /// The keywords that are followed by an expression. A bracket after one is neither a call nor an index.
 const OPERATORS: &[&str] = &["if", "elif", "else", "in", "and", "or", "not", "for", "set", "include"];
 /// Forbidden names that can hold other values, or let a loop or macro hold itself.
-const HOLDERS: &[&str] = &["namespace", "dict", "debug", "changed", "varargs", "kwargs", "caller"];
+const CONTAINER_NAMES: &[&str] = &["namespace", "dict", "debug", "changed", "varargs", "kwargs", "caller"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Token<'a> {
@@ -54,7 +54,7 @@ enum Token<'a> {
     Constant {
         number: bool,
     },
-    Sign(u8),
+    Punct(u8),
 }
 
 /// The construct that an opening bracket starts.
@@ -80,7 +80,7 @@ pub fn check(source: &str) -> Result<(), Error> {
                 let fault = if tags > TAGS_MAX {
                     Err((format!("больше {TAGS_MAX} вставок"), format!("more than {TAGS_MAX} tags")))
                 } else {
-                    tag(&tokens, statement)
+                    check_tag(&tokens, statement)
                 };
                 fault.map_err(|(ru, en)| Error::at(source, at, ru, en))?;
                 end
@@ -120,7 +120,7 @@ fn tokens<'a>(source: &'a str, mut at: usize, close: &[u8]) -> (Vec<Token<'a>>, 
                 bytes[at..].iter().take_while(|next| next.is_ascii_alphanumeric() || **next == b'_').count();
             found.push(Token::Word(&source[from..at]));
         } else if !byte.is_ascii_whitespace() {
-            found.push(Token::Sign(byte));
+            found.push(Token::Punct(byte));
         }
     }
     (found, bytes.len())
@@ -131,14 +131,14 @@ fn tokens<'a>(source: &'a str, mut at: usize, close: &[u8]) -> (Vec<Token<'a>>, 
 fn is_bare_number(tokens: &[Token<'_>]) -> bool {
     match tokens {
         [Token::Constant { number: true }] => true,
-        [Token::Constant { number: true }, Token::Sign(sign), ..] => !b"|.[(".contains(sign),
+        [Token::Constant { number: true }, Token::Punct(punct), ..] => !b"|.[(".contains(punct),
         [Token::Constant { number: true }, Token::Word(word), ..] => OPERATORS.contains(word),
         _ => false,
     }
 }
 
 /// Validates one tag. The error holds the Russian and English messages.
-fn tag(tokens: &[Token<'_>], statement: bool) -> Result<(), (String, String)> {
+fn check_tag(tokens: &[Token<'_>], statement: bool) -> Result<(), (String, String)> {
     let fault = |ru: &str, en: &str| Err((ru.to_owned(), en.to_owned()));
     let unknown = |word: &str, known: &[&str]| {
         let known = known.join(", ");
@@ -168,44 +168,44 @@ fn tag(tokens: &[Token<'_>], statement: bool) -> Result<(), (String, String)> {
             [.., Token::Word("is"), Token::Word(_)]
                 | [.., Token::Word("is"), Token::Word("not"), Token::Word(_)]
         );
-        let is_index = (follows_name && !follows_test) || matches!(before, Some(Token::Sign(b')' | b']')));
+        let is_index = (follows_name && !follows_test) || matches!(before, Some(Token::Punct(b')' | b']')));
         match *token {
             Token::Constant { .. } => {}
-            Token::Sign(b',' | b']') if open.last() == Some(&Bracket::List) => {
-                if *token == Token::Sign(b']') {
+            Token::Punct(b',' | b']') if open.last() == Some(&Bracket::List) => {
+                if *token == Token::Punct(b']') {
                     open.pop();
                 }
             }
             _ if open.last() == Some(&Bracket::List) => return containers(),
-            Token::Word(word) if before == Some(Token::Sign(b'|')) && !FILTERS.contains(&word) => {
+            Token::Word(word) if before == Some(Token::Punct(b'|')) && !FILTERS.contains(&word) => {
                 return unknown(word, FILTERS);
             }
-            Token::Word(word) if HOLDERS.contains(&word) => {
+            Token::Word(word) if CONTAINER_NAMES.contains(&word) => {
                 return Err((format!("«{word}» здесь нет"), format!("there is no \"{word}\" here")));
             }
-            Token::Sign(b'(') => open.push(if follows_name { Bracket::Call } else { Bracket::Group }),
-            Token::Sign(b'[') => open.push(if is_index { Bracket::Group } else { Bracket::List }),
-            Token::Sign(b')' | b']') => drop(open.pop()),
-            Token::Sign(b',') if open.last() != Some(&Bracket::Call) => return containers(),
-            Token::Sign(b'{' | b'}') => {
+            Token::Punct(b'(') => open.push(if follows_name { Bracket::Call } else { Bracket::Group }),
+            Token::Punct(b'[') => open.push(if is_index { Bracket::Group } else { Bracket::List }),
+            Token::Punct(b')' | b']') => drop(open.pop()),
+            Token::Punct(b',') if open.last() != Some(&Bracket::Call) => return containers(),
+            Token::Punct(b'{' | b'}') => {
                 return fault(
                     "вставка не закрыта, или в ней словарь",
                     "the tag is not closed, or holds a map",
                 );
             }
-            Token::Sign(b'*') => {
+            Token::Punct(b'*') => {
                 return fault(
                     "умножения нет; повторяйте циклом",
                     "there is no multiplying; repeat by a loop",
                 );
             }
-            Token::Sign(b'+') if !is_bare_number(&tokens[place + 1..]) => {
+            Token::Punct(b'+') if !is_bare_number(&tokens[place + 1..]) => {
                 return fault(
                     "после «+» может стоять только число; тексты соединяет «~»",
                     "only a number may follow \"+\"; texts are joined by \"~\"",
                 );
             }
-            Token::Word(_) | Token::Sign(_) => {}
+            Token::Word(_) | Token::Punct(_) => {}
         }
     }
     if tokens.len() > TOKENS_MAX {

@@ -33,9 +33,8 @@ pub struct Account<'a> {
 /// UTF-8, or Windows-1251 if the names would not fit otherwise; [`bytes`] encodes it accordingly.
 pub fn line(account: Account<'_>, further: &[(&str, &str)]) -> String {
     let plain = |text: &str, max: usize| -> String {
-        let words = text
-            .split(|sign: char| sign.is_whitespace() || sign.is_control())
-            .filter(|word| !word.is_empty());
+        let words =
+            text.split(|ch: char| ch.is_whitespace() || ch.is_control()).filter(|word| !word.is_empty());
         words.collect::<Vec<_>>().join(" ").chars().take(max).collect()
     };
     let correspondent = if account.correspondent.is_empty() { "0" } else { account.correspondent };
@@ -60,7 +59,7 @@ pub fn line(account: Account<'_>, further: &[(&str, &str)]) -> String {
     pairs[0].1 = plain(&pairs[0].1, pairs[0].1.chars().count().saturating_sub(over));
     let further = further.iter().map(|(key, value)| (*key, plain(value, VALUE_MAX)));
     pairs.extend(further.filter(|(_, value)| !value.is_empty()));
-    let free = |sign: &char| pairs.iter().all(|(_, value)| !value.contains(*sign));
+    let free = |ch: &char| pairs.iter().all(|(_, value)| !value.contains(*ch));
     let separator = SEPARATORS.into_iter().find(free).unwrap_or(SEPARATORS[0]);
     let pairs =
         pairs.iter().map(|(key, value)| format!("{key}={}{separator}", value.replace(separator, " ")));
@@ -72,8 +71,8 @@ pub fn bytes(line: &str) -> Vec<u8> {
     if !line.starts_with(IN_1251) {
         return line.as_bytes().to_vec();
     }
-    let byte = |sign: char| match sign {
-        'А'..='я' => u8::try_from(u32::from(sign) - u32::from('А') + 0xC0).unwrap_or(b'?'),
+    let byte = |ch: char| match ch {
+        'А'..='я' => u8::try_from(u32::from(ch) - u32::from('А') + 0xC0).unwrap_or(b'?'),
         'Ё' => 0xA8,
         'ё' => 0xB8,
         '№' => 0xB9,
@@ -83,7 +82,7 @@ pub fn bytes(line: &str) -> Vec<u8> {
         '”' => 0x94,
         '–' => 0x96,
         '—' => 0x97,
-        _ => u8::try_from(sign).ok().filter(u8::is_ascii).unwrap_or(b'?'),
+        _ => u8::try_from(ch).ok().filter(u8::is_ascii).unwrap_or(b'?'),
     };
     line.chars().map(byte).collect()
 }

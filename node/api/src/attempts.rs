@@ -3,7 +3,7 @@
 //!
 //! Invariants:
 //! - Successful attempts are not counted.
-//! - A key with [`Tries::max`] failures within [`WINDOW`] is blocked until the first of those failures is
+//! - A key with [`AttemptLimiter::max`] failures within [`WINDOW`] is blocked until the first of those failures is
 //!   that old.
 //! - Memory is bounded. When the table is full, the keys with the fewest failures are evicted.
 
@@ -19,47 +19,47 @@ const WINDOW: Duration = Duration::from_secs(60 * 60);
 const KEYS_MAX: usize = 50_000;
 
 #[derive(Debug)]
-pub struct Tries {
+pub struct AttemptLimiter {
     max: u32,
-    wrong: Mutex<HashMap<String, Wrong>>,
+    failures: Mutex<HashMap<String, FailureCount>>,
 }
 
 #[derive(Debug, Clone, Copy)]
-struct Wrong {
+struct FailureCount {
     since: Instant,
-    times: u32,
+    count: u32,
 }
 
-impl Tries {
+impl AttemptLimiter {
     /// Creates a limiter that allows `max` failed attempts per key per hour.
     pub fn new(max: u32) -> Self {
-        Self { max, wrong: Mutex::default() }
+        Self { max, failures: Mutex::default() }
     }
 
     /// Checks that `key` may make another attempt. If it is blocked, the error is the remaining wait.
     pub fn check(&self, key: &str, now: Instant) -> Result<(), Duration> {
-        match self.wrong.lock().get(key) {
-            Some(wrong) if wrong.times >= self.max && now < wrong.since + WINDOW => {
-                Err(wrong.since + WINDOW - now)
+        match self.failures.lock().get(key) {
+            Some(failures) if failures.count >= self.max && now < failures.since + WINDOW => {
+                Err(failures.since + WINDOW - now)
             }
             _ => Ok(()),
         }
     }
 
-    pub fn failed(&self, key: &str, now: Instant) {
-        let mut all = self.wrong.lock();
+    pub fn record_failure(&self, key: &str, now: Instant) {
+        let mut all = self.failures.lock();
         if all.len() >= KEYS_MAX && !all.contains_key(key) {
-            all.retain(|_, wrong| now < wrong.since + WINDOW);
-            let least = all.values().map(|wrong| wrong.times).min().unwrap_or(0);
+            all.retain(|_, failures| now < failures.since + WINDOW);
+            let least = all.values().map(|failures| failures.count).min().unwrap_or(0);
             if all.len() >= KEYS_MAX {
-                all.retain(|_, wrong| wrong.times > least);
+                all.retain(|_, failures| failures.count > least);
             }
         }
-        let wrong = all.entry(key.to_owned()).or_insert(Wrong { since: now, times: 0 });
-        if now >= wrong.since + WINDOW {
-            *wrong = Wrong { since: now, times: 0 };
+        let failures = all.entry(key.to_owned()).or_insert(FailureCount { since: now, count: 0 });
+        if now >= failures.since + WINDOW {
+            *failures = FailureCount { since: now, count: 0 };
         }
-        wrong.times += 1;
+        failures.count += 1;
     }
 }
 
@@ -69,11 +69,11 @@ mod tests {
 
     #[test]
     fn who_guesses_waits_and_nobody_else() {
-        let tries = Tries::new(3);
+        let tries = AttemptLimiter::new(3);
         let start = Instant::now();
         for second in 0..3 {
             assert_eq!(tries.check("a", start), Ok(()));
-            tries.failed("a", start + Duration::from_secs(second));
+            tries.record_failure("a", start + Duration::from_secs(second));
         }
         assert_eq!(
             tries.check("a", start + Duration::from_secs(600)),
@@ -81,18 +81,18 @@ mod tests {
         );
         assert_eq!(tries.check("b", start), Ok(()));
         assert_eq!(tries.check("a", start + WINDOW), Ok(()));
-        tries.failed("a", start + WINDOW);
+        tries.record_failure("a", start + WINDOW);
         assert_eq!(tries.check("a", start + WINDOW), Ok(()), "counted anew");
     }
 
     #[test]
     fn full_memory_forgets_those_who_guessed_least() {
-        let tries = Tries::new(2);
+        let tries = AttemptLimiter::new(2);
         let start = Instant::now();
-        tries.failed("guesser", start);
-        tries.failed("guesser", start);
-        (0..KEYS_MAX + 10).for_each(|n| tries.failed(&n.to_string(), start));
-        assert!(tries.wrong.lock().len() <= KEYS_MAX);
+        tries.record_failure("guesser", start);
+        tries.record_failure("guesser", start);
+        (0..KEYS_MAX + 10).for_each(|n| tries.record_failure(&n.to_string(), start));
+        assert!(tries.failures.lock().len() <= KEYS_MAX);
         assert!(tries.check("guesser", start).is_err());
     }
 }

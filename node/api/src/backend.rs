@@ -5,7 +5,7 @@ use crate::{
     failure::Failure,
     features::{cluster::notices::Notices, queue::board::Boards, workstations::Leases},
     middleware::CallContext,
-    platform::{Platform, line_needed_for},
+    platform::{Platform, link_needed_for},
     tokens::Tokens,
 };
 use okno_cluster::api::ReadError;
@@ -35,7 +35,7 @@ use uuid::Uuid;
 /// The maximum time that a read with a resume token waits for this node to catch up.
 const RESUME_WAIT_MAX: Duration = Duration::from_secs(5);
 /// The path prefix of the methods that accept `meta.seen_version` for optimistic concurrency control.
-const WITH_VERSIONS: &str = "/okno.v1.DirectoryService/";
+const VERSIONED_PREFIX: &str = "/okno.v1.DirectoryService/";
 
 /// The resources that handlers use, on a node or on an office server.
 pub struct Backend {
@@ -48,12 +48,12 @@ pub struct Backend {
     pub record_reads: bool,
     pub notices: Arc<Notices>,
     pub leases: Leases,
-    pub press: crate::features::forms::renderer::Press,
+    pub form_renderer: crate::features::forms::renderer::FormRenderer,
     /// The halls whose queue board is currently being watched.
     pub boards: Boards,
-    pub files: Arc<crate::features::files::store::Shelf>,
+    pub files: Arc<crate::features::files::store::BlobStore>,
     /// Renders page images and composed documents.
-    pub easel: crate::features::scans::pictures::Easel,
+    pub page_renderer: crate::features::scans::pictures::PageRenderer,
     pub signer: Option<okno_signing::Signer>,
     /// Limits the number of open watch streams. Each stream holds one permit.
     pub watches: Arc<Semaphore>,
@@ -75,7 +75,7 @@ pub struct WriteRequest {
 
 impl WriteRequest {
     #[cfg(test)]
-    pub fn made_up(principal: Principal, request_id: Uuid, hash: [u8; 32]) -> Self {
+    pub fn for_test(principal: Principal, request_id: Uuid, hash: [u8; 32]) -> Self {
         Self { principal, request_id, attempt: 1, workstation: String::new(), seen_version: 0, hash }
     }
 
@@ -113,7 +113,7 @@ impl WriteRequest {
                 "expected at most 64 bytes",
             ));
         }
-        if meta.seen_version != 0 && !method.starts_with(WITH_VERSIONS) {
+        if meta.seen_version != 0 && !method.starts_with(VERSIONED_PREFIX) {
             return Err(Failure::field(
                 "meta.seen_version",
                 "только для справочника",
@@ -149,7 +149,7 @@ impl Backend {
     ) -> Result<(AnyReply, Option<v1::WriteMeta>), Failure> {
         let request_id = request.request_id;
         // The leader may run the previous release, which could not decode a newer command.
-        self.needs_level(context, command.row().level).await?;
+        self.require_level(context, command.row().level).await?;
         let call = Call {
             principal: request.principal,
             workstation: request.workstation,
@@ -197,17 +197,17 @@ impl Backend {
         command: E::Command,
     ) -> Result<(E::Reply, Option<v1::WriteMeta>), Failure> {
         let (reply, meta) = self.command(context, request, target, E::command_into(command)).await?;
-        E::reply_from(reply).map(|reply| (reply, meta)).map_err(|_| wrong_reply())
+        E::reply_from(reply).map(|reply| (reply, meta)).map_err(|_| unexpected_reply())
     }
 
     /// Sends a command in the node's own name. Each call uses a new request id, so retries are not
     /// deduplicated.
-    pub async fn own_command(
+    pub async fn internal_command(
         &self,
         target: EntityRef,
         command: AnyCommand,
         workstation: &str,
-        within: Duration,
+        timeout: Duration,
     ) -> CallResult {
         let request_id = self.query.request_id();
         let call = Call {
@@ -218,14 +218,14 @@ impl Backend {
             hash: Sha256::digest(request_id.as_bytes()).into(),
             target,
             command,
-            deadline: Instant::now() + within,
+            deadline: Instant::now() + timeout,
             trace: String::new(),
         };
         self.platform.call(call).await
     }
 
     pub fn write_meta(&self, index: u64) -> Option<v1::WriteMeta> {
-        crate::middleware::office_proxy::rests_on(index);
+        crate::middleware::office_proxy::depends_on(index);
         Some(v1::WriteMeta {
             applied_index: index,
             served_by: self.node_id,
@@ -247,7 +247,7 @@ impl Backend {
 
     /// Waits until this node's store is fresh enough for a read with `options`. It waits for the index of the
     /// resume token, if there is one, and performs a ReadIndex unless local consistency was requested.
-    pub async fn read_point(
+    pub async fn read_barrier(
         &self,
         context: &CallContext,
         options: Option<&v1::ReadOptions>,
@@ -267,7 +267,7 @@ impl Backend {
         if let Some(token) =
             options.map(|options| options.resume_token.as_str()).filter(|token| !token.is_empty())
         {
-            let index = self.tokens.open_resume(token).map_err(|_| Failure::page_token_stale())?;
+            let index = self.tokens.decode_resume(token).map_err(|_| Failure::page_token_stale())?;
             self.wait_applied(context, index).await?;
         }
         if !local {
@@ -279,13 +279,17 @@ impl Backend {
     /// Refuses the call if the cluster's feature level is below `needed`. Levels never decrease, so a
     /// sufficient local level is accepted at once. A lagging node may have missed an increase, so it refuses
     /// only after a ReadIndex (refusals are reads).
-    pub async fn needs_level(&self, context: &CallContext, needed: u32) -> Result<(), Failure> {
+    pub async fn require_level(&self, context: &CallContext, needed: u32) -> Result<(), Failure> {
         if level::allows(self.platform.level(), needed) {
             return Ok(());
         }
         self.platform.read_index(context.deadline).await.map_err(read_failure)?;
         let level = self.platform.level();
-        if level::allows(level, needed) { Ok(()) } else { Err(Failure::Refused(level::low(level, needed))) }
+        if level::allows(level, needed) {
+            Ok(())
+        } else {
+            Err(Failure::Refused(level::too_low(level, needed)))
+        }
     }
 
     pub(crate) async fn wait_applied(&self, context: &CallContext, index: u64) -> Result<(), Failure> {
@@ -310,10 +314,10 @@ impl Backend {
     /// Logs a store read error and converts it into a failure. Corruption quarantines the node, and the
     /// caller retries on another one. Other errors do not: they may be caused by a bug, which would
     /// quarantine one node after another as callers retry.
-    pub fn unreadable(&self, error: StorageError) -> Failure {
-        let text = okno_infra::chain(&error);
+    pub fn storage_failure(&self, error: StorageError) -> Failure {
+        let text = okno_infra::error_chain(&error);
         tracing::error!(error = text, "reading the store failed");
-        if error.is_rot() {
+        if error.is_local_corruption() {
             self.platform.quarantine(&format!("rows cannot be read: {text}"));
             return Failure::not_applied("NODE_QUARANTINED", Duration::from_secs(1), text);
         }
@@ -322,8 +326,8 @@ impl Backend {
 
     /// Runs a slow, blocking store read. The network thread's other tasks, above all heartbeats, continue in
     /// the meantime.
-    pub fn long_read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T, Failure> {
-        tokio::task::block_in_place(read).map_err(|error| self.unreadable(error))
+    pub fn blocking_read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T, Failure> {
+        tokio::task::block_in_place(read).map_err(|error| self.storage_failure(error))
     }
 
     /// Returns the response metadata for a read. Call it before reading, so that the data is at least as new
@@ -344,8 +348,8 @@ impl Backend {
 
 /// Returns the refusal for a case that an offline office server cannot find. Its replica holds only that
 /// office's open cases.
-pub(crate) fn case_not_here() -> Failure {
-    line_needed_for(
+pub(crate) fn case_not_in_replica() -> Failure {
+    link_needed_for(
         "Среди открытых дел офиса такого нет. Закрытые дела и дела других офисов будут видны, когда восстановится связь",
         "the office's open cases have none such; closed ones and those of other offices need the line",
     )
@@ -385,6 +389,6 @@ fn read_failure(error: ReadError) -> Failure {
 }
 
 /// Returns the internal error for a reply whose type does not match its command, which is a bug.
-pub fn wrong_reply() -> Failure {
+pub fn unexpected_reply() -> Failure {
     Failure::Internal { detail: "unexpected kind of reply".into() }
 }

@@ -25,7 +25,7 @@ const STATUS_BYTES_MAX: usize = 6_500;
 const MESSAGE_BYTES_MAX: usize = 3_500;
 /// The maximum length of a detail's name or value, in bytes. At least one detail therefore fits beside any
 /// message.
-const FACT_BYTES_MAX: usize = 400;
+const DETAIL_BYTES_MAX: usize = 400;
 
 /// The language of human-readable messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -38,7 +38,7 @@ pub enum Language {
 impl Language {
     /// Parses an `accept-language` header. Returns English if it is listed before Russian, and Russian
     /// otherwise.
-    pub fn of_header(value: Option<&[u8]>) -> Self {
+    pub fn from_header(value: Option<&[u8]>) -> Self {
         let Some(value) = value else { return Self::Russian };
         for language in value.split(|byte| *byte == b',') {
             let language = language.trim_ascii_start();
@@ -161,7 +161,7 @@ impl Failure {
     pub fn status(&self, language: Language) -> Status {
         let mut details = ErrorDetails::new();
         let none = BTreeMap::new();
-        let (code, reason, facts, message) = match self {
+        let (code, reason, metadata, message) = match self {
             Self::Refused(refusal) => {
                 let code = match refusal.class {
                     RefusalClass::InvalidArgument => Code::InvalidArgument,
@@ -186,7 +186,7 @@ impl Failure {
                     "the outcome is unknown: retry with the same request id",
                 );
                 let cause = BTreeMap::from([("cause".to_owned(), reason.clone())]);
-                return finished(Code::Aborted, (OUTCOME_UNKNOWN, &cause), text, details, language);
+                return build_status(Code::Aborted, (OUTCOME_UNKNOWN, &cause), text, details, language);
             }
             Self::Unauthenticated { reason, detail } => {
                 let text = language.pick("Сертификат не принят", "the certificate is not accepted");
@@ -204,54 +204,54 @@ impl Failure {
                 (Code::Internal, "INTERNAL", &none, format!("{text}: {detail}"))
             }
         };
-        finished(code, (reason, facts), &message, details, language)
+        build_status(code, (reason, metadata), &message, details, language)
     }
 }
 
 /// Builds a status with as much of the message and details as fits the size limit. If details are omitted,
 /// the message says how many are shown.
-fn finished(
+fn build_status(
     code: Code,
-    (reason, facts): (&str, &BTreeMap<String, String>),
+    (reason, metadata): (&str, &BTreeMap<String, String>),
     message: &str,
     mut details: ErrorDetails,
     language: Language,
 ) -> Status {
-    let mut message = cut(message, MESSAGE_BYTES_MAX, sent);
-    let mut left = STATUS_BYTES_MAX.saturating_sub(message.chars().map(sent).sum());
-    let mut shown = Vec::new();
-    let mut in_order: Vec<_> = facts.iter().collect();
-    in_order.sort_by_cached_key(|(name, _)| reading_order(name));
+    let mut message = truncate(message, MESSAGE_BYTES_MAX, encoded_size);
+    let mut left = STATUS_BYTES_MAX.saturating_sub(message.chars().map(encoded_size).sum());
+    let mut included = Vec::new();
+    let mut in_order: Vec<_> = metadata.iter().collect();
+    in_order.sort_by_cached_key(|(name, _)| natural_sort_key(name));
     for (name, value) in in_order {
-        let [name, value] = [name, value].map(|text| cut(text, FACT_BYTES_MAX, char::len_utf8));
+        let [name, value] = [name, value].map(|text| truncate(text, DETAIL_BYTES_MAX, char::len_utf8));
         // Each detail is sent twice, with a few bytes of framing, and is base64-encoded.
         let bytes = (name.len() + value.len() + 12) * 2 * 4 / 3;
         let Some(rest) = left.checked_sub(bytes) else { break };
         left = rest;
-        shown.push((name, value));
+        included.push((name, value));
     }
-    if shown.len() < facts.len() {
-        let (shown, all) = (shown.len(), facts.len());
+    if included.len() < metadata.len() {
+        let (included, all) = (included.len(), metadata.len());
         message.push_str(&match language {
-            Language::Russian => format!(" (показано подробностей: {shown} из {all})"),
-            Language::English => format!(" (details shown: {shown} of {all})"),
+            Language::Russian => format!(" (показано подробностей: {included} из {all})"),
+            Language::English => format!(" (details shown: {included} of {all})"),
         });
     }
-    if code == Code::InvalidArgument && !shown.is_empty() {
-        let violations = shown.iter().map(|(field, expected)| FieldViolation::new(field, expected));
+    if code == Code::InvalidArgument && !included.is_empty() {
+        let violations = included.iter().map(|(field, expected)| FieldViolation::new(field, expected));
         details.set_bad_request(violations.collect::<Vec<_>>());
     }
-    details.set_error_info(reason, ERROR_DOMAIN, shown.into_iter().collect::<HashMap<_, _>>());
+    details.set_error_info(reason, ERROR_DOMAIN, included.into_iter().collect::<HashMap<_, _>>());
     // Clients expect a `LocalizedMessage`, which repeats the message and names its language.
     details.set_localized_message(language.tag(), message.clone());
     Status::with_error_details(code, message, details)
 }
 
 /// Returns a key for natural sort order, in which "line 5" comes before "line 35".
-fn reading_order(text: &str) -> String {
+fn natural_sort_key(text: &str) -> String {
     let mut key = String::with_capacity(text.len());
-    for part in text.split_inclusive(|letter: char| !letter.is_ascii_digit()) {
-        let digits = part.trim_end_matches(|letter: char| !letter.is_ascii_digit());
+    for part in text.split_inclusive(|ch: char| !ch.is_ascii_digit()) {
+        let digits = part.trim_end_matches(|ch: char| !ch.is_ascii_digit());
         key.extend(std::iter::repeat_n('0', 10_usize.saturating_sub(digits.len()).min(10 * digits.len())));
         key.push_str(part);
     }
@@ -260,15 +260,15 @@ fn reading_order(text: &str) -> String {
 
 /// Returns the bytes that one character of the message takes on the wire. It is sent once percent-encoded,
 /// and twice in base64 within the details.
-fn sent(letter: char) -> usize {
-    let encoded = if letter.is_ascii_alphanumeric() { 1 } else { 3 * letter.len_utf8() };
-    encoded + letter.len_utf8() * 2 * 4 / 3 + 1
+fn encoded_size(ch: char) -> usize {
+    let encoded = if ch.is_ascii_alphanumeric() { 1 } else { 3 * ch.len_utf8() };
+    encoded + ch.len_utf8() * 2 * 4 / 3 + 1
 }
 
-/// Truncates `text` and appends an ellipsis if the total `size` of its characters exceeds `most`.
-fn cut(text: &str, most: usize, size: impl Fn(char) -> usize) -> String {
-    let mut left = most;
-    let end = text.char_indices().find(|(_, letter)| match left.checked_sub(size(*letter)) {
+/// Truncates `text` and appends an ellipsis if the total `size` of its characters exceeds `max`.
+fn truncate(text: &str, max: usize, size: impl Fn(char) -> usize) -> String {
+    let mut left = max;
+    let end = text.char_indices().find(|(_, ch)| match left.checked_sub(size(*ch)) {
         Some(rest) => {
             left = rest;
             false
@@ -294,7 +294,7 @@ mod tests {
             (Some("de, en;q=0.8"), Language::English),
             (Some("de"), Language::Russian),
         ] {
-            assert_eq!(Language::of_header(header.map(str::as_bytes)), expected, "{header:?}");
+            assert_eq!(Language::from_header(header.map(str::as_bytes)), expected, "{header:?}");
         }
     }
 
@@ -340,7 +340,7 @@ mod tests {
     }
 
     /// Returns the error that a client with gRPC's default header limit receives for `failure`.
-    async fn heard(failure: Failure) -> okno_client::CallError {
+    async fn client_error(failure: Failure) -> okno_client::CallError {
         let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let address = listener.local_addr().expect("an address");
         let incoming = tokio_stream::wrappers::TcpListenerStream::new(listener);
@@ -359,9 +359,10 @@ mod tests {
     #[tokio::test]
     async fn the_largest_status_passes_any_client() {
         let long = "Щ".repeat(100_000);
-        for (facts, value) in [(50, "ожидается число дней от 1 до 365, а стоит «сорок»"), (3, long.as_str())]
+        for (metadata, value) in
+            [(50, "ожидается число дней от 1 до 365, а стоит «сорок»"), (3, long.as_str())]
         {
-            let details: BTreeMap<_, _> = (0..facts)
+            let details: BTreeMap<_, _> = (0..metadata)
                 .map(|n| (format!("services/zags.toml:{n} service[{n}].execution.days"), value.to_owned()))
                 .collect();
             let refusal = Refusal {
@@ -371,13 +372,16 @@ mod tests {
                 text_en: String::new(),
                 details: details.clone(),
             };
-            let error = heard(Failure::Refused(refusal)).await;
+            let error = client_error(Failure::Refused(refusal)).await;
             assert_eq!(error.reason(), "CATALOGUE_INVALID", "{error}");
             let problem = error.problem();
-            let shown = problem.details.len();
-            assert!((1..facts).contains(&shown) && problem.violations.len() == shown, "{shown} of {facts}");
-            assert!(problem.message.ends_with(&format!("(показано подробностей: {shown} из {facts})")));
-            let first = (0..shown).map(|n| format!("services/zags.toml:{n} service[{n}].execution.days"));
+            let included = problem.details.len();
+            assert!(
+                (1..metadata).contains(&included) && problem.violations.len() == included,
+                "{included} of {metadata}"
+            );
+            assert!(problem.message.ends_with(&format!("(показано подробностей: {included} из {metadata})")));
+            let first = (0..included).map(|n| format!("services/zags.toml:{n} service[{n}].execution.days"));
             let told: BTreeSet<_> = problem.details.keys().cloned().collect();
             assert_eq!(told, first.collect(), "the first are shown");
         }
@@ -387,7 +391,7 @@ mod tests {
             Failure::Internal { detail: long.clone() },
             Failure::Unknown { reason: long.clone() },
         ] {
-            let error = heard(failure.clone()).await;
+            let error = client_error(failure.clone()).await;
             assert!(!error.reason().starts_with("GRPC_"), "{}: {}", failure.class(), error.reason());
         }
     }
@@ -397,8 +401,8 @@ mod tests {
         let status = Failure::field("note", "не длиннее 200 знаков", "at most 200 characters");
         let status = status.status(Language::Russian);
         assert_eq!(status.message(), "note: не длиннее 200 знаков");
-        assert_eq!(cut("Щука", 4, char::len_utf8), "Щу…");
-        assert_eq!(cut("Щука", 8, char::len_utf8), "Щука");
+        assert_eq!(truncate("Щука", 4, char::len_utf8), "Щу…");
+        assert_eq!(truncate("Щука", 8, char::len_utf8), "Щука");
     }
 
     #[test]

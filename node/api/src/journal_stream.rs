@@ -5,7 +5,7 @@
 use crate::{
     backend::Backend,
     failure::{Failure, Language},
-    features::cases::watch::{SLOW_MAX, stopping},
+    features::cases::watch::{STALL_TIMEOUT, stopping},
 };
 use futures::{Stream, StreamExt};
 use okno_storage::state::AppliedSlice;
@@ -25,23 +25,23 @@ use tonic::Status;
 /// reading the journal pauses.
 const QUEUE_MAX: usize = 64;
 /// The delay before the journal is read, so that one read covers several commits.
-const GATHER: Duration = Duration::from_millis(10);
+const BATCH_DELAY: Duration = Duration::from_millis(10);
 /// The maximum time without a response. A progress message is then sent, which keeps the client's resume
 /// token fresh even if no commit concerns it.
-const PROGRESS_EVERY: Duration = Duration::from_secs(10);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
-pub struct Reader<R> {
+pub struct Subscriber<R> {
     responses: mpsc::Sender<R>,
-    told_at: Instant,
+    last_sent: Instant,
     _permit: OwnedSemaphorePermit,
 }
 
-/// The reason why [`Reader::news`] returned.
-pub enum News {
+/// The reason why [`Subscriber::wait`] returned.
+pub enum Wakeup {
     /// New commits have been applied.
     Applied,
-    /// Nothing has been sent for [`PROGRESS_EVERY`], so a progress message is due.
-    Quiet,
+    /// Nothing has been sent for [`PROGRESS_INTERVAL`], so a progress message is due.
+    Idle,
 }
 
 /// Spawns `run` to produce responses, and returns the stream of them. `run` returns the failure that ends the
@@ -49,7 +49,7 @@ pub enum News {
 pub fn stream<R, F>(
     permit: OwnedSemaphorePermit,
     language: Language,
-    run: impl FnOnce(Reader<R>) -> F,
+    run: impl FnOnce(Subscriber<R>) -> F,
 ) -> Pin<Box<dyn Stream<Item = Result<R, Status>> + Send>>
 where
     R: Send + 'static,
@@ -57,9 +57,9 @@ where
 {
     let (responses, received) = mpsc::channel(QUEUE_MAX);
     let (ended, end) = oneshot::channel();
-    let told = run(Reader { responses, told_at: Instant::now(), _permit: permit });
+    let producer = run(Subscriber { responses, last_sent: Instant::now(), _permit: permit });
     tokio::spawn(async move {
-        let failure = told.await;
+        let failure = producer.await;
         // The client may have disconnected.
         let _ = ended.send(failure);
     });
@@ -70,12 +70,12 @@ where
     Box::pin(ReceiverStream::new(received).map(Ok).chain(end))
 }
 
-impl<R> Reader<R> {
+impl<R> Subscriber<R> {
     /// Queues a response. An error means that the stream must end: it holds a failure if the client has read
-    /// nothing for [`SLOW_MAX`], and `None` if the client has disconnected.
+    /// nothing for [`STALL_TIMEOUT`], and `None` if the client has disconnected.
     pub async fn send(&mut self, response: R) -> Result<(), Option<Failure>> {
-        self.told_at = Instant::now();
-        match self.responses.send_timeout(response, SLOW_MAX).await {
+        self.last_sent = Instant::now();
+        match self.responses.send_timeout(response, STALL_TIMEOUT).await {
             Ok(()) => Ok(()),
             Err(mpsc::error::SendTimeoutError::Timeout(_)) => Err(Some(Failure::exhausted(
                 "WATCH_TOO_SLOW",
@@ -87,21 +87,21 @@ impl<R> Reader<R> {
 
     /// Waits until new commits are applied or a progress message is due. An error means that the client has
     /// disconnected (`None`) or the node is stopping.
-    pub async fn news(
+    pub async fn wait(
         &self,
         backend: &Backend,
         slices: &mut broadcast::Receiver<Arc<AppliedSlice>>,
-    ) -> Result<News, Option<Failure>> {
+    ) -> Result<Wakeup, Option<Failure>> {
         tokio::select! {
             slice = slices.recv() => match slice {
                 Ok(_) | Err(RecvError::Lagged(_)) => {
-                    tokio::time::sleep(GATHER).await;
+                    tokio::time::sleep(BATCH_DELAY).await;
                     *slices = slices.resubscribe();
-                    Ok(News::Applied)
+                    Ok(Wakeup::Applied)
                 }
                 Err(RecvError::Closed) => Err(Some(stopping())),
             },
-            () = tokio::time::sleep_until(self.told_at + PROGRESS_EVERY) => Ok(News::Quiet),
+            () = tokio::time::sleep_until(self.last_sent + PROGRESS_INTERVAL) => Ok(Wakeup::Idle),
             () = self.responses.closed() => Err(None),
             () = backend.stop.cancelled() => Err(Some(stopping())),
         }

@@ -3,7 +3,7 @@
 use crate::{
     backend::{Backend, WriteRequest, not_applied, unknown},
     failure::Failure,
-    features::{connectors::dispatch::Traffic, reports::facts::Figures},
+    features::{connectors::dispatch::Dispatcher, reports::facts::ReportFacts},
     middleware::CallContext,
     platform::Platform,
 };
@@ -22,9 +22,9 @@ pub struct Member {
     pub cluster: Arc<ClusterHandle>,
     pub gateway: Gateway,
     /// The channel messages that pass through this node.
-    pub traffic: Arc<Traffic>,
+    pub traffic: Arc<Dispatcher>,
     /// The facts from which reports are computed.
-    pub reports: Arc<Figures>,
+    pub reports: Arc<ReportFacts>,
 }
 
 /// A [`Backend`] that is known to belong to a node, with the parts of its [`Member`]. It dereferences to the `Backend`.
@@ -32,8 +32,8 @@ pub struct NodeBackend {
     shared: Arc<Backend>,
     pub cluster: Arc<ClusterHandle>,
     pub gateway: Gateway,
-    pub traffic: Arc<Traffic>,
-    pub reports: Arc<Figures>,
+    pub traffic: Arc<Dispatcher>,
+    pub reports: Arc<ReportFacts>,
 }
 
 impl Deref for NodeBackend {

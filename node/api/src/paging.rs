@@ -32,7 +32,7 @@ impl Backend {
         let after = if token.is_empty() {
             None
         } else {
-            let opened = self.tokens.open_page(context.rule.method, filter, token);
+            let opened = self.tokens.decode_page(context.rule.method, filter, token);
             Some(opened.map_err(|_| Failure::page_token_stale())?)
         };
         Ok(Page { size: size as usize, after })

@@ -1,7 +1,7 @@
 //! The platform on which handlers run: a node of the cluster, or an office server that works offline (ADR 0021). It provides the
 //! feature level, read barriers, the time and command execution on both.
 
-use crate::{failure::Failure, node_backend::Member, offline::handle::Shared};
+use crate::{failure::Failure, node_backend::Member, offline::handle::OfficeHandle};
 use okno_cluster::{
     REMEDY_REBUILD,
     api::{Proposer, ReadError, Role},
@@ -13,11 +13,11 @@ use std::{sync::Arc, time::Instant};
 #[derive(Clone)]
 pub enum Platform {
     Node(Member),
-    Office(Arc<Shared>),
+    Office(Arc<OfficeHandle>),
 }
 
 impl Platform {
-    pub const fn office(&self) -> Option<&Arc<Shared>> {
+    pub const fn office(&self) -> Option<&Arc<OfficeHandle>> {
         match self {
             Self::Node(_) => None,
             Self::Office(office) => Some(office),
@@ -65,11 +65,11 @@ impl Platform {
         }
     }
 
-    /// Returns the leader known to this node, whose id is `own`. An office server returns `None`.
-    pub fn leader(&self, own: u64) -> Option<u64> {
+    /// Returns the leader known to this node, whose id is `local`. An office server returns `None`.
+    pub fn leader(&self, local: u64) -> Option<u64> {
         let Self::Node(member) = self else { return None };
         match member.cluster.role().role {
-            Role::Leader { .. } => Some(own),
+            Role::Leader { .. } => Some(local),
             Role::Follower { leader } => leader,
             Role::Candidate => None,
         }
@@ -80,7 +80,7 @@ impl Platform {
     pub fn deciding_term(&self) -> Option<u64> {
         match self {
             Self::Node(member) => member.cluster.role().leading_term(),
-            Self::Office(office) => office.is_alone().then(|| office.term()),
+            Self::Office(office) => office.is_offline().then(|| office.term()),
         }
     }
 
@@ -88,27 +88,27 @@ impl Platform {
     pub fn quarantine(&self, reason: &str) {
         match self {
             Self::Node(member) => member.cluster.quarantine(reason, REMEDY_REBUILD),
-            Self::Office(_) => crate::offline::handle::end(reason),
+            Self::Office(_) => crate::offline::handle::exit_on_error(reason),
         }
     }
 
     /// Refuses the call if this is an office server and `office` is not the office that it replicates.
-    pub fn holds(&self, office: &str) -> Result<(), Failure> {
-        if self.office().is_some_and(|own| own.code() != office) { Err(line_needed()) } else { Ok(()) }
+    pub fn expect_replicated(&self, office: &str) -> Result<(), Failure> {
+        if self.office().is_some_and(|local| local.code() != office) { Err(link_needed()) } else { Ok(()) }
     }
 
-    /// Returns the failure for a missing item. A node returns `none`, the not-found refusal. An office server
+    /// Returns the failure for a missing item. A node returns `not_found`, the not-found refusal. An office server
     /// knows only that its replica lacks the item, so it reports that the link is needed.
-    pub fn absent(&self, none: Failure) -> Failure {
-        if self.office().is_some() { line_needed() } else { none }
+    pub fn not_found(&self, not_found: Failure) -> Failure {
+        if self.office().is_some() { link_needed() } else { not_found }
     }
 }
 
-pub fn line_needed() -> Failure {
+pub fn link_needed() -> Failure {
     Failure::Refused(refuse(LINE_NEEDED))
 }
 
-/// Like [`line_needed`], but with a message that says what is unavailable offline.
-pub fn line_needed_for(russian: &str, english: &str) -> Failure {
+/// Like [`link_needed`], but with a message that says what is unavailable offline.
+pub fn link_needed_for(russian: &str, english: &str) -> Failure {
     Failure::refused(LINE_NEEDED.class, LINE_NEEDED.code, russian, english)
 }

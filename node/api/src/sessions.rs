@@ -9,7 +9,7 @@
 use crate::{failure::Failure, platform::Platform};
 use http::HeaderMap;
 use okno_domain::{
-    account::{Account, Holder, Way, account_id},
+    account::{Account, AuthMethod, Holder, account_id},
     directory::{Directory, Role},
     entity::RefusalClass,
     refusal::SESSION_OVER,
@@ -29,9 +29,9 @@ use std::{
 /// How long a node trusts its own store without having heard from the leader.
 const CONFIRMED_FOR: Duration = Duration::from_secs(2);
 /// The interval at which the session of an open stream is checked again.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// The methods that a session may call while its account still needs a password change or a second factor.
-const UNFINISHED_MAY: [&str; 4] = [
+const SETUP_METHODS: [&str; 4] = [
     "/okno.v1.AccountService/GetSession",
     "/okno.v1.AccountService/SignOut",
     "/okno.v1.AccountService/SetPassword",
@@ -79,7 +79,7 @@ pub struct OpenSession(pub Arc<Token>);
 
 /// The setup steps that an account's holder must complete before using it for work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct Due {
+pub struct PendingSetup {
     pub password: bool,
     pub second_factor: bool,
 }
@@ -108,18 +108,18 @@ impl Sessions {
         method: &str,
     ) -> Result<Option<(Caller, OpenSession)>, Failure> {
         let Some(text) = headers.get(metadata::SESSION) else { return Ok(None) };
-        let token = text.to_str().ok().and_then(Token::parse).ok_or_else(over)?;
+        let token = text.to_str().ok().and_then(Token::parse).ok_or_else(session_over)?;
         if !self.is_confirmed() {
             self.confirm().await?;
         }
-        let due = match self.due(&token)? {
-            Some(due) => due,
+        let pending_setup = match self.pending_setup(&token)? {
+            Some(pending_setup) => pending_setup,
             None => {
                 self.confirm().await?;
-                self.due(&token)?.ok_or_else(over)?
+                self.pending_setup(&token)?.ok_or_else(session_over)?
             }
         };
-        if due != Due::default() && !UNFINISHED_MAY.contains(&method) {
+        if pending_setup != PendingSetup::default() && !SETUP_METHODS.contains(&method) {
             return Err(Failure::refused(
                 RefusalClass::PermissionDenied,
                 "ACCOUNT_UNFINISHED",
@@ -128,22 +128,22 @@ impl Sessions {
             ));
         }
         let kind = Kind::parse(token.holder.name()).expect("holders are named as kinds");
-        Ok(Some((Caller::of(&server.cluster, kind, &token.id), OpenSession(Arc::new(token)))))
+        Ok(Some((Caller::new(&server.cluster, kind, &token.id), OpenSession(Arc::new(token)))))
     }
 
     /// Waits until the session ends or this node can no longer verify it, and returns the failure to report.
     /// In the second case the client retries on another node.
     pub async fn ended(&self, session: &OpenSession) -> Failure {
         loop {
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(CHECK_INTERVAL).await;
             if !self.is_confirmed()
                 && let Err(failure) = self.confirm().await
             {
                 return failure;
             }
-            match self.due(&session.0) {
+            match self.pending_setup(&session.0) {
                 Ok(Some(_)) => {}
-                Ok(None) => return over(),
+                Ok(None) => return session_over(),
                 Err(failure) => return failure,
             }
         }
@@ -151,7 +151,7 @@ impl Sessions {
 
     /// Returns the pending setup steps for a session, or `None` if the session is not open in this node's
     /// store.
-    fn due(&self, token: &Token) -> Result<Option<Due>, Failure> {
+    fn pending_setup(&self, token: &Token) -> Result<Option<PendingSetup>, Failure> {
         let account = self.account(token.holder, &token.id).map_err(|error| {
             tracing::error!(%error, "an account cannot be read");
             Failure::Internal { detail: "the store cannot be read".into() }
@@ -159,22 +159,31 @@ impl Sessions {
         let world = self.query.world();
         let open =
             account.filter(|account| account.session(&token.session, self.platform.now_ms()).is_some());
-        Ok(open.and_then(|account| self.due_of(&account, &token.session, &world.directory)))
+        Ok(open.and_then(|account| self.pending_setup_of(&account, &token.session, &world.directory)))
     }
 
     /// Returns the setup steps that the account's holder must complete before working in `session`. Returns
     /// `None` if the person is no longer in the directory.
-    pub fn due_of(&self, account: &Account, session: &str, directory: &Directory) -> Option<Due> {
+    pub fn pending_setup_of(
+        &self,
+        account: &Account,
+        session: &str,
+        directory: &Directory,
+    ) -> Option<PendingSetup> {
         let (holder, id) = account.holder()?;
         if holder.is_device() {
-            return Some(Due::default());
+            return Some(PendingSetup::default());
         }
         let role = directory.person(id)?.role;
-        let way =
-            account.session(session, self.platform.now_ms()).map_or(Way::Password, |session| session.way);
-        let has_factor = account.head().second_factor || way == Way::EsiaWithSecondFactor;
+        let auth_method = account
+            .session(session, self.platform.now_ms())
+            .map_or(AuthMethod::Password, |session| session.way);
+        let has_factor = account.head().second_factor || auth_method == AuthMethod::EsiaWithSecondFactor;
         let second_factor = !has_factor && self.second_factor.contains(&role);
-        Some(Due { password: account.head().first && way == Way::Password, second_factor })
+        Some(PendingSetup {
+            password: account.head().first && auth_method == AuthMethod::Password,
+            second_factor,
+        })
     }
 
     pub fn account(&self, holder: Holder, id: &str) -> Result<Option<Account>, StorageError> {
@@ -187,20 +196,22 @@ impl Sessions {
 
     async fn confirm(&self) -> Result<(), Failure> {
         // The confirmation is valid as of the time of the request, not of the response.
-        let asked = Instant::now();
-        self.platform.read_index(asked + CONFIRMED_FOR).await.map_err(|error| {
+        let requested_at = Instant::now();
+        self.platform.read_index(requested_at + CONFIRMED_FOR).await.map_err(|error| {
             Failure::not_applied("NO_LEADER", Duration::from_millis(200), error.to_string())
         })?;
         let mut confirmed = self.confirmed.lock();
-        *confirmed = Some(confirmed.map_or(asked, |before| before.max(asked)));
+        *confirmed = Some(confirmed.map_or(requested_at, |before| before.max(requested_at)));
         Ok(())
     }
 }
 
 /// Returns the browser's address if the web server forwarded it, and the address of `server` otherwise.
 pub fn address(headers: &HeaderMap, server: SocketAddr) -> SocketAddr {
-    let told = headers.get(metadata::ADDRESS).and_then(|value| value.to_str().ok());
-    told.and_then(|text| text.parse::<IpAddr>().ok()).map_or(server, |address| SocketAddr::new(address, 0))
+    let forwarded = headers.get(metadata::ADDRESS).and_then(|value| value.to_str().ok());
+    forwarded
+        .and_then(|text| text.parse::<IpAddr>().ok())
+        .map_or(server, |address| SocketAddr::new(address, 0))
 }
 
 /// Returns the milliseconds since the Unix epoch by this host's clock, which the cluster monitors for skew.
@@ -209,7 +220,7 @@ pub fn now_ms() -> i64 {
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
-fn over() -> Failure {
+fn session_over() -> Failure {
     Failure::refused(SESSION_OVER.class, SESSION_OVER.code, SESSION_OVER.text_ru, SESSION_OVER.text_en)
 }
 

@@ -26,7 +26,7 @@ pub enum Purpose {
 /// The error for a token that this cluster did not issue for this use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the token is foreign, damaged or of another filter")]
-pub struct Stale;
+pub struct StaleToken;
 
 /// Issues and validates the tokens of one cluster.
 #[derive(Debug, Clone, Copy)]
@@ -42,24 +42,24 @@ impl Tokens {
     /// Returns a page token for `position`. `filter` is the canonical form of all parameters that select the
     /// listed rows.
     pub fn page(&self, method: &str, filter: &[u8], position: &[u8]) -> String {
-        self.seal(Purpose::Page, &binding(method, filter), position)
+        self.encode(Purpose::Page, &binding(method, filter), position)
     }
 
-    pub fn open_page(&self, method: &str, filter: &[u8], token: &str) -> Result<Vec<u8>, Stale> {
-        self.open(Purpose::Page, &binding(method, filter), token)
+    pub fn decode_page(&self, method: &str, filter: &[u8], token: &str) -> Result<Vec<u8>, StaleToken> {
+        self.decode(Purpose::Page, &binding(method, filter), token)
     }
 
     /// Returns a resume token for a log index.
     pub fn resume(&self, index: u64) -> String {
-        self.seal(Purpose::Resume, &[], &index.to_be_bytes())
+        self.encode(Purpose::Resume, &[], &index.to_be_bytes())
     }
 
-    pub fn open_resume(&self, token: &str) -> Result<u64, Stale> {
-        let position = self.open(Purpose::Resume, &[], token)?;
-        Ok(u64::from_be_bytes(position.try_into().map_err(|_| Stale)?))
+    pub fn decode_resume(&self, token: &str) -> Result<u64, StaleToken> {
+        let position = self.decode(Purpose::Resume, &[], token)?;
+        Ok(u64::from_be_bytes(position.try_into().map_err(|_| StaleToken)?))
     }
 
-    fn seal(&self, purpose: Purpose, binding: &[u8], position: &[u8]) -> String {
+    fn encode(&self, purpose: Purpose, binding: &[u8], position: &[u8]) -> String {
         let mut bytes = Vec::with_capacity(2 + TAG_BYTES + position.len());
         bytes.push(VERSION);
         bytes.push(purpose as u8);
@@ -68,15 +68,15 @@ impl Tokens {
         URL_SAFE_NO_PAD.encode(bytes)
     }
 
-    fn open(&self, purpose: Purpose, binding: &[u8], token: &str) -> Result<Vec<u8>, Stale> {
+    fn decode(&self, purpose: Purpose, binding: &[u8], token: &str) -> Result<Vec<u8>, StaleToken> {
         if token.len() > TEXT_BYTES_MAX {
-            return Err(Stale);
+            return Err(StaleToken);
         }
-        let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|_| Stale)?;
-        let (head, position) = bytes.split_at_checked(2 + TAG_BYTES).ok_or(Stale)?;
+        let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|_| StaleToken)?;
+        let (head, position) = bytes.split_at_checked(2 + TAG_BYTES).ok_or(StaleToken)?;
         let expected = self.tag(purpose, binding, position);
         if head[0] != VERSION || head[1] != purpose as u8 || head[2..] != expected {
-            return Err(Stale);
+            return Err(StaleToken);
         }
         Ok(position.to_vec())
     }
@@ -110,11 +110,11 @@ mod tests {
     #[test]
     fn a_token_opens_only_where_it_was_made_for() {
         let token = tokens(1).page("List", b"office=1", b"position");
-        assert_eq!(tokens(1).open_page("List", b"office=1", &token), Ok(b"position".to_vec()));
-        assert_eq!(tokens(1).open_page("List", b"office=2", &token), Err(Stale), "another filter");
-        assert_eq!(tokens(1).open_page("History", b"office=1", &token), Err(Stale), "another method");
-        assert_eq!(tokens(2).open_page("List", b"office=1", &token), Err(Stale), "another cluster");
-        assert_eq!(tokens(1).open_resume(&token), Err(Stale), "another purpose");
+        assert_eq!(tokens(1).decode_page("List", b"office=1", &token), Ok(b"position".to_vec()));
+        assert_eq!(tokens(1).decode_page("List", b"office=2", &token), Err(StaleToken), "another filter");
+        assert_eq!(tokens(1).decode_page("History", b"office=1", &token), Err(StaleToken), "another method");
+        assert_eq!(tokens(2).decode_page("List", b"office=1", &token), Err(StaleToken), "another cluster");
+        assert_eq!(tokens(1).decode_resume(&token), Err(StaleToken), "another purpose");
     }
 
     #[test]
@@ -124,18 +124,18 @@ mod tests {
             let mut bytes = token.clone().into_bytes();
             bytes[at] = if bytes[at] == b'A' { b'B' } else { b'A' };
             let changed = String::from_utf8(bytes).expect("ascii");
-            assert_eq!(tokens(1).open_page("List", b"", &changed), Err(Stale), "changed at {at}");
-            assert_eq!(tokens(1).open_page("List", b"", &token[..at]), Err(Stale), "cut at {at}");
+            assert_eq!(tokens(1).decode_page("List", b"", &changed), Err(StaleToken), "changed at {at}");
+            assert_eq!(tokens(1).decode_page("List", b"", &token[..at]), Err(StaleToken), "cut at {at}");
         }
         for text in ["!", "ж", &"A".repeat(2_000)] {
-            assert_eq!(tokens(1).open_page("List", b"", text), Err(Stale));
+            assert_eq!(tokens(1).decode_page("List", b"", text), Err(StaleToken));
         }
     }
 
     #[test]
     fn resume_tokens_carry_an_index() {
         for index in [0, 1, u64::MAX] {
-            assert_eq!(tokens(1).open_resume(&tokens(1).resume(index)), Ok(index));
+            assert_eq!(tokens(1).decode_resume(&tokens(1).resume(index)), Ok(index));
         }
     }
 }

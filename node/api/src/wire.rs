@@ -93,13 +93,17 @@ pub fn term(term: &Term) -> v1::Term {
 }
 
 /// Returns the error for an enum field whose value the contract does not name.
-pub fn one_of(path: &str) -> Failure {
+pub fn invalid_enum(path: &str) -> Failure {
     Failure::field(path, "выберите одно из значений", "expected one of the values that the contract names")
 }
 
 /// Looks up the domain value of a protobuf enum number in `pairs`.
 pub fn from_wire<W: Copy + Into<i32>, D: Copy>(path: &str, pairs: &[(W, D)], number: i32) -> Converted<D> {
-    pairs.iter().find(|(wire, _)| (*wire).into() == number).map(|(_, own)| *own).ok_or_else(|| one_of(path))
+    pairs
+        .iter()
+        .find(|(wire, _)| (*wire).into() == number)
+        .map(|(_, own)| *own)
+        .ok_or_else(|| invalid_enum(path))
 }
 
 /// Looks up the protobuf enum number of a domain value in `pairs`.

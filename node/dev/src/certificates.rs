@@ -6,7 +6,7 @@
 //! certificates`), and the reason why these files must never leave the developer's machine.
 
 use anyhow::{Context, Result};
-use okno_pki::{Usage, Wanted, files};
+use okno_pki::{CertificateSpec, Usage, files};
 use std::{
     path::{Path, PathBuf},
     time::Duration,
@@ -87,7 +87,8 @@ impl Authority {
         uri: &str,
         hosts: &[String],
     ) -> Result<CertificateFiles> {
-        let wanted = Wanted { organisation: ORGANISATION, name: stem, usage, uri, hosts, valid: LEAF_VALID };
+        let wanted =
+            CertificateSpec { organisation: ORGANISATION, name: stem, usage, uri, hosts, valid: LEAF_VALID };
         let issued = self.authority.issue(&wanted).with_context(|| format!("issuing {stem}"))?;
         let file = |end: &str| directory.join(format!("{stem}.{end}"));
         let files = CertificateFiles { certificate: file("pem"), key: file("key") };

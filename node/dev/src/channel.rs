@@ -3,7 +3,7 @@
 //! reaches the case byte for byte.
 
 use crate::{
-    client::Desk,
+    client::DemoClient,
     cluster::DevCluster,
     fixtures,
     ledger::Ledger,
@@ -26,14 +26,14 @@ use tokio_util::sync::CancellationToken;
 /// certificate.
 pub const CHANNEL: &str = "register";
 const CONNECTOR: &str = "smev";
-const ASK: &str = "register-extract";
+const REQUEST_CODE: &str = "register-extract";
 const REQUEST: &str = "<Запрос><Предмет>сведения из реестра</Предмет></Запрос>";
-const ANSWER: &str = "<Ответ><Сведения>подтверждены</Сведения></Ответ>";
+const RESPONSE: &str = "<Ответ><Сведения>подтверждены</Сведения></Ответ>";
 /// The error that the connector reports for its first attempt.
 const FAILURE: &str = "сервис ведомства не отвечает";
 /// The time allowed for the acknowledgement, failure, retry delay and response. A connector that was refused
 /// waits up to 10 s.
-const ANSWERED_WITHIN: Duration = Duration::from_secs(60);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(50);
 
 /// Returns the text of the demo module, which configures the channel and the request that cases of `service`
@@ -56,7 +56,7 @@ max_ms = 5000
 service = "{service}"
 
 [[process.ask]]
-code = "{ASK}"
+code = "{REQUEST_CODE}"
 title = {{ ru = "Сведения из реестра", en = "Register extract" }}
 requests = [{{ channel = "{CHANNEL}", kind = "extract" }}]
 "#
@@ -64,10 +64,10 @@ requests = [{{ channel = "{CHANNEL}", kind = "extract" }}]
 }
 
 /// Installs the module that defines the demo channel.
-pub async fn install(admin: &Desk, service: &str, terminal: &Terminal) -> Result<()> {
+pub async fn install(admin: &DemoClient, service: &str, terminal: &Terminal) -> Result<()> {
     let version =
         admin.install_module("register.toml", module(service)).await.context("installing a module")?;
-    terminal.say(&format!("Установлен модуль обмена: канал {CHANNEL}, версия настроек {version}"));
+    terminal.step(&format!("Установлен модуль обмена: канал {CHANNEL}, версия настроек {version}"));
     Ok(())
 }
 
@@ -77,20 +77,20 @@ fn host(file: &DevFile) -> Result<&NodeEntry> {
 }
 
 /// Adds the demo connector to its node's settings, using the current path of this executable.
-pub fn name_connector(file: &DevFile) -> Result<()> {
+pub fn configure_connector(file: &DevFile) -> Result<()> {
     let node = host(file)?;
     let text = std::fs::read_to_string(&node.settings)
         .with_context(|| format!("reading {}", node.settings.display()))?;
     let program = std::env::current_exe().context("finding this program's own file")?;
-    let named = named_in(&text, &program, &file.directory)?;
-    if named != text {
-        std::fs::write(&node.settings, named)
+    let updated = with_connector(&text, &program, &file.directory)?;
+    if updated != text {
+        std::fs::write(&node.settings, updated)
             .with_context(|| format!("writing {}", node.settings.display()))?;
     }
     Ok(())
 }
 
-fn named_in(text: &str, program: &Path, directory: &Path) -> Result<String> {
+fn with_connector(text: &str, program: &Path, directory: &Path) -> Result<String> {
     let mut table: toml::Table = text.parse().context("reading a node's settings")?;
     let command = [
         program.display().to_string(),
@@ -112,9 +112,9 @@ fn named_in(text: &str, program: &Path, directory: &Path) -> Result<String> {
 }
 
 /// Runs the demo connector until SIGTERM. A node starts it as `okno dev --connector`.
-pub async fn work(directory: &Path) -> Result<()> {
+pub async fn run_connector(directory: &Path) -> Result<()> {
     let file = DevFile::read(directory)?;
-    let client = Desk::anywhere(&file, "connector", CONNECTOR)?.into_client();
+    let client = DemoClient::anywhere(&file, "connector", CONNECTOR)?.into_client();
     let stop = CancellationToken::new();
     let told = stop.clone();
     let mut terminate = signal(SignalKind::terminate()).context("listening for SIGTERM")?;
@@ -122,25 +122,25 @@ pub async fn work(directory: &Path) -> Result<()> {
         terminate.recv().await;
         told.cancel();
     });
-    okno_connectors::run(client, Setup::new(CHANNEL, "okno dev"), Moody, stop).await;
+    okno_connectors::run(client, Setup::new(CHANNEL, "okno dev"), FailOnce, stop).await;
     Ok(())
 }
 
 /// A connector handler that fails the first attempt of every message.
-struct Moody;
+struct FailOnce;
 
-impl Handler for Moody {
+impl Handler for FailOnce {
     async fn handle(&self, message: Message, _work: Work) -> Verdict {
         if message.failed_attempts == 0 {
             return Verdict::fail(FAILURE);
         }
-        Verdict::complete("сведения подтверждены", ANSWER.as_bytes().to_vec())
+        Verdict::complete("сведения подтверждены", RESPONSE.as_bytes().to_vec())
     }
 }
 
-pub struct Channel<'a> {
+pub struct ChannelDemo<'a> {
     pub terminal: &'a Terminal,
-    pub officer: &'a Desk,
+    pub officer: &'a DemoClient,
     pub ledger: &'a Ledger,
     pub service: &'a proto::Service,
     /// A prefix that distinguishes this run's document references from those of earlier runs in the same
@@ -148,38 +148,39 @@ pub struct Channel<'a> {
     pub run: &'a str,
 }
 
-impl Channel<'_> {
-    pub async fn tell(&self, cluster: &DevCluster) -> Result<()> {
-        let say = |text: String| self.terminal.say(&text);
+impl ChannelDemo<'_> {
+    pub async fn play(&self, cluster: &DevCluster) -> Result<()> {
+        let say = |text: String| self.terminal.step(&text);
         let before = cluster.admin().channel(CHANNEL).await.context("reading the channel")?;
         let case = self.accepted_case("channel").await?;
-        let asked = Instant::now();
+        let started = Instant::now();
         self.officer
-            .ask(self.ledger, &case, ASK, "Сведения из реестра", REQUEST.as_bytes())
+            .send_request(self.ledger, &case, REQUEST_CODE, "Сведения из реестра", REQUEST.as_bytes())
             .await
             .context("asking the channel")?;
         let host = host(&cluster.file)?.id;
         say(format!("Дело {case} спрашивает по каналу {CHANNEL}; коннектор при узле {host} берёт запрос"));
         let failed = self
-            .until("the connector's failure", || async {
+            .poll_until("the connector's failure", || async {
                 let now = cluster.admin().channel(CHANNEL).await.context("reading the channel")?;
                 Ok((now.failed_total > before.failed_total).then_some(now))
             })
             .await?;
         say(format!("С первого раза не вышло: {FAILURE}; канал повторит запрос сам"));
-        let exchange = self.until("the channel's answer", || self.answer(&case)).await?;
+        let exchange = self.poll_until("the channel's answer", || self.answered_exchange(&case)).await?;
         let now = cluster.admin().channel(CHANNEL).await.context("reading the channel")?;
-        let (handed, ended) = (now.handed_total - before.handed_total, now.ended_total - before.ended_total);
-        if handed < 2 || ended != 1 {
+        let (dispatched, ended) =
+            (now.handed_total - before.handed_total, now.ended_total - before.ended_total);
+        if dispatched < 2 || ended != 1 {
             bail!(
-                "a request that failed once was handed out {handed} times and ended {ended} times: {failed:?}"
+                "a request that failed once was handed out {dispatched} times and ended {ended} times: {failed:?}"
             );
         }
-        let seconds = decimal(asked.elapsed().as_secs_f64(), 1);
-        say(format!("Ответ пришёл в дело через {seconds} с, попыток: {handed}"));
-        let hash = self.prove(&case, &exchange).await?;
+        let seconds = decimal(started.elapsed().as_secs_f64(), 1);
+        say(format!("Ответ пришёл в дело через {seconds} с, попыток: {dispatched}"));
+        let hash = self.verify_bodies(&case, &exchange).await?;
         say(format!("Запрос и ответ хранятся байт в байт, SHA-256 ответа {hash}…"));
-        self.enter(&case).await
+        self.record_steps(&case).await
     }
 
     /// Opens a case and accepts its documents, which is required before it can send requests. Returns the
@@ -212,7 +213,7 @@ impl Channel<'_> {
     }
 
     /// Returns the case's only exchange, or `None` while it has no response.
-    async fn answer(&self, case: &str) -> Result<Option<proto::CaseExchange>> {
+    async fn answered_exchange(&self, case: &str) -> Result<Option<proto::CaseExchange>> {
         let mut exchanges = self.officer.exchanges(case).await.context("reading the case's exchanges")?;
         if exchanges.len() != 1 {
             bail!("case {case} asked once and has {exchanges:?}");
@@ -226,9 +227,9 @@ impl Channel<'_> {
     }
 
     /// Verifies the stored request and response bodies, and returns a prefix of the response's hash.
-    async fn prove(&self, case: &str, exchange: &proto::CaseExchange) -> Result<String> {
+    async fn verify_bodies(&self, case: &str, exchange: &proto::CaseExchange) -> Result<String> {
         let mut hash = String::new();
-        for (reference, expected) in [(&exchange.sent, REQUEST), (&exchange.received, ANSWER)] {
+        for (reference, expected) in [(&exchange.sent, REQUEST), (&exchange.received, RESPONSE)] {
             let reference = reference.clone().context("a request that was answered has both bodies")?;
             let told = reference.sha256.clone();
             let body = self.officer.message_body(case, reference).await.context("reading a body")?;
@@ -242,7 +243,7 @@ impl Channel<'_> {
 
     /// Adds the case's steps, including those that the channel caused, to the ledger. The officer has seen
     /// them, so the final check must find them.
-    pub(super) async fn enter(&self, case: &str) -> Result<()> {
+    pub(super) async fn record_steps(&self, case: &str) -> Result<()> {
         let read = self.officer.get_case(case).await.context("reading the case")?;
         if read.state() != proto::CaseState::Accepted {
             bail!("case {case} has its answer and is {:?}", read.state());
@@ -255,17 +256,17 @@ impl Channel<'_> {
 
     /// Polls until the closure returns a value, or fails after a timeout. `what` names the value in the
     /// error.
-    pub(super) async fn until<T, F>(&self, what: &str, mut ask: impl FnMut() -> F) -> Result<T>
+    pub(super) async fn poll_until<T, F>(&self, what: &str, mut check: impl FnMut() -> F) -> Result<T>
     where
         F: Future<Output = Result<Option<T>>>,
     {
-        let until = Instant::now() + ANSWERED_WITHIN;
+        let poll_until = Instant::now() + RESPONSE_TIMEOUT;
         loop {
-            if let Some(found) = ask().await? {
+            if let Some(found) = check().await? {
                 return Ok(found);
             }
-            if Instant::now() >= until {
-                bail!("{what} did not come within {ANSWERED_WITHIN:?}");
+            if Instant::now() >= poll_until {
+                bail!("{what} did not come within {RESPONSE_TIMEOUT:?}");
             }
             tokio::time::sleep(POLL).await;
         }
@@ -279,16 +280,19 @@ mod tests {
     #[test]
     fn the_connector_is_named_once_and_the_rest_stays() {
         let text = "# A node.\n[node]\nid = 1\n";
-        let named = named_in(text, Path::new("/usr/bin/okno"), Path::new("/tmp/a")).unwrap();
-        assert!(named.starts_with("# A node.\n"), "{named}");
-        let table: toml::Table = named.parse().unwrap();
+        let updated = with_connector(text, Path::new("/usr/bin/okno"), Path::new("/tmp/a")).unwrap();
+        assert!(updated.starts_with("# A node.\n"), "{updated}");
+        let table: toml::Table = updated.parse().unwrap();
         assert_eq!(table["node"]["id"].as_integer(), Some(1));
         let command = table["connectors"][CONNECTOR]["command"].as_array().unwrap();
         assert_eq!(command.len(), 5);
         assert_eq!(command[0].as_str(), Some("/usr/bin/okno"));
-        assert_eq!(named_in(&named, Path::new("/usr/bin/okno"), Path::new("/tmp/a")).unwrap(), named);
+        assert_eq!(
+            with_connector(&updated, Path::new("/usr/bin/okno"), Path::new("/tmp/a")).unwrap(),
+            updated
+        );
         // If the executable has moved, the settings must get its new path.
-        let moved = named_in(&named, Path::new("/opt/okno"), Path::new("/tmp/a")).unwrap();
+        let moved = with_connector(&updated, Path::new("/opt/okno"), Path::new("/tmp/a")).unwrap();
         assert!(moved.contains("/opt/okno") && !moved.contains("/usr/bin/okno"), "{moved}");
     }
 

@@ -18,15 +18,15 @@ use tokio_stream::wrappers::ReceiverStream;
 
 /// The deadline of a call. It exceeds any outage that the demo causes, and a call that misses it fails the
 /// demo.
-const CALL_WITHIN: Duration = Duration::from_secs(40);
+const CALL_TIMEOUT: Duration = Duration::from_secs(40);
 const PAGE: u32 = 500;
 const SERVICES_PAGE: u32 = 200;
 
-pub struct Desk {
+pub struct DemoClient {
     client: Client,
 }
 
-impl Desk {
+impl DemoClient {
     /// Creates a client that calls any node, and fails over to another if it does not respond.
     pub fn anywhere(file: &DevFile, kind: &str, id: &str) -> Result<Self> {
         Self::connect(file, kind, id, |_| true)
@@ -48,7 +48,7 @@ impl Desk {
         let endpoints = nodes.map(|node| node.clients.to_string()).collect();
         let mut settings = Settings::new(endpoints, tls);
         settings.cluster.clone_from(&file.cluster);
-        settings.deadline = CALL_WITHIN;
+        settings.deadline = CALL_TIMEOUT;
         // Choose the first node from the caller's id, which spreads callers over the nodes deterministically.
         settings.start = id.bytes().map(usize::from).sum();
         let client = Client::new(settings).with_context(|| format!("setting up the calls of {kind}/{id}"))?;
@@ -314,7 +314,7 @@ impl Desk {
         Ok(self.read(request).await?.figures.unwrap_or_default())
     }
 
-    pub async fn ask(
+    pub async fn send_request(
         &self,
         ledger: &Ledger,
         case: &str,

@@ -5,7 +5,7 @@
 //! of its log.
 
 use crate::{
-    client::Desk,
+    client::DemoClient,
     prepare::{self, DevFile},
     processes::NodeProcess,
 };
@@ -19,18 +19,18 @@ use std::{
 };
 
 /// The time allowed for the first start of three nodes on a busy host, including pinning and the election.
-const READY_WITHIN: Duration = Duration::from_secs(60);
+const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(25);
 /// The timeout of a status call. It is short because a node answers from memory.
-const STATUS_WITHIN: Duration = Duration::from_secs(2);
-const LOG_LINES_SHOWN: usize = 15;
+const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
+const LOG_TAIL_LINES: usize = 15;
 
 pub struct DevCluster {
     pub file: DevFile,
     nodes: BTreeMap<u64, NodeProcess>,
     /// An administrator's client for any node. `admin_at` has one client per node.
-    admin: Desk,
-    admin_at: BTreeMap<u64, Desk>,
+    admin: DemoClient,
+    admin_at: BTreeMap<u64, DemoClient>,
 }
 
 impl DevCluster {
@@ -47,11 +47,11 @@ impl DevCluster {
             .iter()
             .map(|node| (node.id, NodeProcess::new(node.id, &binary, &node.settings, &node.log)))
             .collect();
-        let admin = Desk::anywhere(&file, "admin", "dev")?;
+        let admin = DemoClient::anywhere(&file, "admin", "dev")?;
         let admin_at = file
             .nodes
             .iter()
-            .map(|node| Ok((node.id, Desk::at(&file, node.id, "admin", "dev")?)))
+            .map(|node| Ok((node.id, DemoClient::at(&file, node.id, "admin", "dev")?)))
             .collect::<Result<_>>()?;
         Ok(Self { file, nodes: processes, admin, admin_at })
     }
@@ -60,18 +60,18 @@ impl DevCluster {
         self.nodes.keys().copied().collect()
     }
 
-    pub fn admin(&self) -> &Desk {
+    pub fn admin(&self) -> &DemoClient {
         &self.admin
     }
 
     /// Returns a client with the given identity that may call any node.
-    pub fn desk(&self, kind: &str, id: &str) -> Result<Desk> {
-        Desk::anywhere(&self.file, kind, id)
+    pub fn client(&self, kind: &str, id: &str) -> Result<DemoClient> {
+        DemoClient::anywhere(&self.file, kind, id)
     }
 
     /// Returns a client with the given identity that calls only `node`.
-    pub fn desk_at(&self, node: u64, kind: &str, id: &str) -> Result<Desk> {
-        Desk::at(&self.file, node, kind, id)
+    pub fn client_at(&self, node: u64, kind: &str, id: &str) -> Result<DemoClient> {
+        DemoClient::at(&self.file, node, kind, id)
     }
 
     pub fn start_all(&mut self) -> Result<()> {
@@ -118,12 +118,12 @@ impl DevCluster {
     /// Fails if a started node has exited unexpectedly.
     pub fn check_running(&mut self) -> Result<()> {
         for node in self.nodes.values_mut() {
-            if let Some(status) = node.ended()? {
+            if let Some(status) = node.exit_status()? {
                 bail!(
                     "node {} has ended by itself ({status}); the end of {}:\n{}",
                     node.id,
                     node.log_path().display(),
-                    node.log_tail(LOG_LINES_SHOWN)
+                    node.log_tail(LOG_TAIL_LINES)
                 );
             }
         }
@@ -144,8 +144,8 @@ impl DevCluster {
 
     /// Returns the status that a node reports about itself.
     pub async fn status(&self, node: u64) -> Result<proto::GetStatusResponse, CallError> {
-        let desk = &self.admin_at[&node];
-        desk.status(STATUS_WITHIN).await
+        let client = &self.admin_at[&node];
+        client.status(STATUS_TIMEOUT).await
     }
 
     pub async fn digests(&self, node: u64) -> Result<Vec<proto::MemberDigest>, CallError> {
@@ -154,7 +154,7 @@ impl DevCluster {
 
     /// Waits until all started nodes are serving and agree on the leader. Returns the leader's id and term.
     pub async fn wait_ready(&mut self) -> Result<(u64, u64)> {
-        let until = Instant::now() + READY_WITHIN;
+        let deadline = Instant::now() + READY_TIMEOUT;
         loop {
             self.check_running()?;
             let mut seen = BTreeMap::new();
@@ -173,7 +173,7 @@ impl DevCluster {
             {
                 return Ok(*first);
             }
-            if Instant::now() > until {
+            if Instant::now() > deadline {
                 let states: Vec<String> = seen
                     .iter()
                     .map(|(node, status)| match status {
@@ -187,7 +187,7 @@ impl DevCluster {
                         Err(error) => format!("node {node}: {error}"),
                     })
                     .collect();
-                bail!("the cluster was not ready within {READY_WITHIN:?}:\n{}", states.join("\n"));
+                bail!("the cluster was not ready within {READY_TIMEOUT:?}:\n{}", states.join("\n"));
             }
             tokio::time::sleep(POLL).await;
         }
@@ -196,7 +196,7 @@ impl DevCluster {
     /// Waits until all started nodes are at the current feature level. A new cluster raises its level
     /// automatically, but one created by an older release needs an operator to do so.
     pub async fn wait_level(&self) -> Result<()> {
-        let until = Instant::now() + READY_WITHIN;
+        let deadline = Instant::now() + READY_TIMEOUT;
         loop {
             let mut levels = BTreeMap::new();
             for node in self.started() {
@@ -205,7 +205,7 @@ impl DevCluster {
             if levels.values().all(|level| *level >= FEATURE_LEVEL) {
                 return Ok(());
             }
-            if Instant::now() > until {
+            if Instant::now() > deadline {
                 bail!(
                     "the cluster's levels are {levels:?}, the story needs {FEATURE_LEVEL}: oknoctl level raise"
                 );
@@ -220,7 +220,7 @@ impl DevCluster {
 
     /// Waits for a leader and returns its id. If the nodes disagree, the report with the highest term wins.
     pub async fn leader(&self) -> Result<u64> {
-        let until = Instant::now() + READY_WITHIN;
+        let deadline = Instant::now() + READY_TIMEOUT;
         loop {
             let mut best = (0, 0);
             for node in self.started() {
@@ -233,8 +233,8 @@ impl DevCluster {
             if best.1 != 0 {
                 return Ok(best.1);
             }
-            if Instant::now() > until {
-                bail!("no node led for {READY_WITHIN:?}");
+            if Instant::now() > deadline {
+                bail!("no node led for {READY_TIMEOUT:?}");
             }
             tokio::time::sleep(POLL).await;
         }
@@ -242,7 +242,7 @@ impl DevCluster {
 
     /// Waits until a node has applied `index`, and returns its applied index.
     pub async fn wait_applied(&self, node: u64, index: u64, within: Duration) -> Result<u64> {
-        let until = Instant::now() + within;
+        let deadline = Instant::now() + within;
         loop {
             let status = self.status(node).await;
             match &status {
@@ -251,7 +251,7 @@ impl DevCluster {
                 {
                     return Ok(status.applied_index);
                 }
-                _ if Instant::now() > until => {
+                _ if Instant::now() > deadline => {
                     let found =
                         status.map(|status| format!("{:?} at {}", status.phase(), status.applied_index));
                     bail!("node {node} had not applied index {index} after {within:?}: {found:?}");

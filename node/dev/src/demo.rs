@@ -10,8 +10,8 @@ const PASSWORD: &str = "okno-okno-okno";
 
 /// Creates the accounts and sample content, and prints how to sign in.
 pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
-    let admin = cluster.desk("admin", "dev")?.into_client();
-    let pages = cluster.desk("web", "pages")?.into_client();
+    let admin = cluster.client("admin", "dev")?.into_client();
+    let pages = cluster.client("web", "pages")?.into_client();
     let home = &cluster.file.nodes.first().context("no nodes")?.pages;
     let people = [
         (fixtures::STORY_OFFICER, "специалист"),
@@ -19,7 +19,7 @@ pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
         (fixtures::ADMINISTRATOR, "администратор"),
     ];
     for (id, _) in people {
-        ready(&admin, &pages, id).await.with_context(|| format!("opening the account of {id}"))?;
+        create_account(&admin, &pages, id).await.with_context(|| format!("opening the account of {id}"))?;
     }
     crate::samples::fill(&admin).await.context("putting in examples of registers and guides")?;
     terminal.plain("");
@@ -34,15 +34,15 @@ pub async fn open(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
         (AccountKind::Kiosk, "kiosk", fixtures::STORY_KIOSK, "терминал выдачи талонов"),
         (AccountKind::Board, "board", "board-tikhaya", "табло"),
     ];
-    for (kind, name, id, words) in devices {
+    for (kind, name, id, label) in devices {
         let code = okno_client::new_code(12);
-        put(&admin, kind, id, &code).await?;
-        terminal.plain(&format!("  {home}/device?kind={name}&name={id}&code={code}  {words}"));
+        put_account(&admin, kind, id, &code).await?;
+        terminal.plain(&format!("  {home}/device?kind={name}&name={id}&code={code}  {label}"));
     }
     Ok(())
 }
 
-async fn put(admin: &Client, kind: AccountKind, id: &str, password: &str) -> Result<()> {
+async fn put_account(admin: &Client, kind: AccountKind, id: &str, password: &str) -> Result<()> {
     let request = proto::PutAccountRequest {
         kind: kind.into(),
         id: id.to_owned(),
@@ -54,9 +54,9 @@ async fn put(admin: &Client, kind: AccountKind, id: &str, password: &str) -> Res
 }
 
 /// Creates a person's account, and replaces the initial password that the administrator set with `PASSWORD`.
-async fn ready(admin: &Client, pages: &Client, id: &str) -> Result<()> {
+async fn create_account(admin: &Client, pages: &Client, id: &str) -> Result<()> {
     let first = uuid::Uuid::new_v4().simple().to_string();
-    put(admin, AccountKind::Operator, id, &first).await?;
+    put_account(admin, AccountKind::Operator, id, &first).await?;
     let secret = [uuid::Uuid::new_v4(), uuid::Uuid::new_v4()].map(|half| half.simple().to_string()).concat();
     let sign_in =
         proto::SignInRequest { id: id.to_owned(), password: first.clone(), secret, ..Default::default() };

@@ -3,12 +3,12 @@
 //! resumes work.
 
 use crate::{
-    client::Desk,
+    client::DemoClient,
     cluster::DevCluster,
     fixtures,
     ledger::Ledger,
     terminal::{Terminal, decimal},
-    workstation::{Station, window_is},
+    workstation::{Workstation, wait_for_window},
 };
 use anyhow::{Context, Result, bail};
 use okno_client::{Board, v1 as proto};
@@ -20,29 +20,29 @@ const GRACE_SECONDS: u32 = 3;
 const OTHER_WINDOW: &str = "1";
 const BOARD: &str = "board-tikhaya";
 
-pub struct Hall<'a> {
+pub struct HallDemo<'a> {
     pub terminal: &'a Terminal,
-    pub kiosk: &'a Desk,
-    pub officer: &'a Desk,
+    pub kiosk: &'a DemoClient,
+    pub officer: &'a DemoClient,
     pub ledger: &'a Ledger,
     pub service: &'a proto::Service,
 }
 
-impl Hall<'_> {
+impl HallDemo<'_> {
     /// Runs the hall demo. `station` is the workstation at the story's window, which the demo disconnects.
-    pub async fn tell(&self, cluster: &DevCluster, station: Station) -> Result<()> {
+    pub async fn play(&self, cluster: &DevCluster, station: Workstation) -> Result<()> {
         let (office, window) = (fixtures::STORY_OFFICE, fixtures::STORY_WINDOW);
-        let say = |text: String| self.terminal.say(&text);
+        let say = |text: String| self.terminal.step(&text);
         self.settings(cluster).await?;
         for window in [OTHER_WINDOW, window] {
             self.officer.clear_window(office, window, self.ledger).await.context("clearing a window")?;
         }
 
-        let mut watch = cluster.desk("board", BOARD)?.board(office);
+        let mut watch = cluster.client("board", BOARD)?.board(office);
         let mut board = Board::default();
-        let picture = watch.next().await.context("watching the board")?;
-        board.take(&picture);
-        say(format!("Табло зала показывает узел {}", picture.served_by));
+        let update = watch.next().await.context("watching the board")?;
+        board.take(&update);
+        say(format!("Табло зала показывает узел {}", update.served_by));
 
         let ticket = self
             .kiosk
@@ -62,11 +62,10 @@ impl Hall<'_> {
             self.officer.finish_service(self.ledger, &called, window).await.context("finishing to serve")?;
         }
         let spoken = loop {
-            let shown = board
-                .entries()
-                .into_iter()
-                .find(|entry| entry.ticket.as_ref().is_some_and(|shown| shown.number == ticket.number));
-            if let Some(entry) = shown {
+            let displayed = board.entries().into_iter().find(|entry| {
+                entry.ticket.as_ref().is_some_and(|displayed| displayed.number == ticket.number)
+            });
+            if let Some(entry) = displayed {
                 break entry.spoken.clone();
             }
             board.take(&watch.next().await.context("watching the board")?);
@@ -76,10 +75,10 @@ impl Hall<'_> {
         drop(station);
         let died = Instant::now();
         say(format!("Рабочее место окна {window} внезапно отключилось"));
-        window_is(self.officer, "the window that is left alone", |desk| desk.unattended).await?;
+        wait_for_window(self.officer, "the window that is left alone", |desk| desk.unattended).await?;
         let seconds = decimal(died.elapsed().as_secs_f64(), 1);
         say(format!("Через {seconds} с окно {window} отмечено: за ним никого нет"));
-        window_is(self.officer, "the visitor who goes back", |desk| desk.ticket.is_none()).await?;
+        wait_for_window(self.officer, "the visitor who goes back", |desk| desk.ticket.is_none()).await?;
         let again = self
             .officer
             .call_next(self.ledger, office, OTHER_WINDOW)
@@ -92,7 +91,7 @@ impl Hall<'_> {
         self.officer.begin_service(self.ledger, &again, OTHER_WINDOW).await.context("beginning to serve")?;
         self.officer.finish_service(self.ledger, &again, OTHER_WINDOW).await.context("finishing to serve")?;
 
-        let _station = Station::attach(cluster, self.officer).await?;
+        let _station = Workstation::attach(cluster, self.officer).await?;
         say(format!("Рабочее место вернулось, окно {window} снова принимает"));
         Ok(())
     }
@@ -103,7 +102,7 @@ impl Hall<'_> {
             unattended_grace_seconds: Some(GRACE_SECONDS),
             ..proto::QueueSettings::default()
         };
-        let admin = cluster.desk("admin", "dev")?;
+        let admin = cluster.client("admin", "dev")?;
         admin.put_queue_settings(settings).await.context("the settings of the office's queue")
     }
 }

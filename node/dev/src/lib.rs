@@ -78,7 +78,7 @@ pub fn run(arguments: &DevArgs) -> ExitCode {
         }
         if arguments.connector {
             let directory = arguments.dir.as_deref().context("--connector needs --dir")?;
-            return runtime()?.block_on(channel::work(directory));
+            return runtime()?.block_on(channel::run_connector(directory));
         }
         let (directory, temporary) = match &arguments.dir {
             Some(directory) => (directory.clone(), false),

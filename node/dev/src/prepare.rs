@@ -87,10 +87,10 @@ impl DevFile {
     /// Writes `dev.json` through a temporary file and a rename, so that readers never see a partial file.
     pub fn write(&self) -> Result<()> {
         let path = Self::path(&self.directory);
-        let beside = self.directory.join(".dev.json.new");
+        let temporary = self.directory.join(".dev.json.new");
         let text = serde_json::to_vec_pretty(self).context("encoding dev.json")?;
-        std::fs::write(&beside, text).with_context(|| format!("writing {}", beside.display()))?;
-        std::fs::rename(&beside, &path).with_context(|| format!("writing {}", path.display()))
+        std::fs::write(&temporary, text).with_context(|| format!("writing {}", temporary.display()))?;
+        std::fs::rename(&temporary, &path).with_context(|| format!("writing {}", path.display()))
     }
 
     pub fn identity(&self, kind: &str, id: &str) -> Result<&CertificateFiles> {
@@ -223,13 +223,13 @@ fn settings(
     })
 }
 
-/// Writes a node's complete settings file. `okno check-config` produces it from the overrides in `own` and
+/// Writes a node's complete settings file. `okno check-config` produces it from the overrides in `overrides` and
 /// the defaults.
-fn write_settings(node: &NodeEntry, own: &serde_json::Value) -> Result<()> {
+fn write_settings(node: &NodeEntry, overrides: &serde_json::Value) -> Result<()> {
     let write = |text: String| {
         std::fs::write(&node.settings, text).with_context(|| format!("writing {}", node.settings.display()))
     };
-    write(toml::to_string(own)?)?;
+    write(toml::to_string(overrides)?)?;
     let all = run_okno(node, "check-config", &[])?;
     write(format!(
         "# Settings of node {} of a development cluster, as `okno dev` wrote them.\n{all}",
@@ -248,7 +248,7 @@ fn init(node: &NodeEntry, all: &[NodeEntry]) -> Result<()> {
 fn run_okno(node: &NodeEntry, subcommand: &str, arguments: &[&str]) -> Result<String> {
     let binary = std::env::current_exe().context("finding this program's own file")?;
     let mut command = std::process::Command::new(&binary);
-    for name in crate::processes::foreign_settings() {
+    for name in crate::processes::settings_env_vars() {
         command.env_remove(name);
     }
     command.arg(subcommand).arg("--config").arg(&node.settings).args(arguments);

@@ -18,7 +18,7 @@ use std::{
 use tokio::process::{Child, Command};
 
 /// How long a node may take to hand over leadership, drain and flush after SIGTERM before it is killed.
-pub const STOP_WITHIN: Duration = Duration::from_secs(15);
+pub const STOP_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// One node of the development cluster, running or not.
 pub struct NodeProcess {
@@ -52,7 +52,7 @@ impl NodeProcess {
         let errors = log.try_clone().context("sharing a log file")?;
         let mut command = Command::new(&self.binary);
         // A setting in the developer's environment would override the settings file of every node.
-        for name in foreign_settings() {
+        for name in settings_env_vars() {
             command.env_remove(name);
         }
         command.args(&self.arguments).stdin(Stdio::null()).stdout(log).stderr(errors).kill_on_drop(true);
@@ -72,7 +72,7 @@ impl NodeProcess {
     }
 
     /// Returns the exit status if the process has exited by itself since it was started.
-    pub fn ended(&mut self) -> Result<Option<ExitStatus>> {
+    pub fn exit_status(&mut self) -> Result<Option<ExitStatus>> {
         match &mut self.child {
             None => Ok(None),
             Some(child) => child.try_wait().with_context(|| format!("asking after node {}", self.id)),
@@ -85,14 +85,14 @@ impl NodeProcess {
         child.kill().await.with_context(|| format!("killing node {}", self.id))
     }
 
-    /// Sends SIGTERM, followed by SIGKILL after [`STOP_WITHIN`]. Returns the exit status, or `None` if the
+    /// Sends SIGTERM, followed by SIGKILL after [`STOP_TIMEOUT`]. Returns the exit status, or `None` if the
     /// process had to be killed or was not running.
     pub async fn stop(&mut self) -> Result<Option<ExitStatus>> {
         let Some(mut child) = self.child.take() else { return Ok(None) };
         if let Some(pid) = child.id() {
             terminate(pid);
         }
-        match tokio::time::timeout(STOP_WITHIN, child.wait()).await {
+        match tokio::time::timeout(STOP_TIMEOUT, child.wait()).await {
             Ok(status) => Ok(Some(status.with_context(|| format!("waiting for node {}", self.id))?)),
             Err(_) => {
                 child.kill().await.with_context(|| format!("killing node {}", self.id))?;
@@ -115,7 +115,7 @@ impl NodeProcess {
 }
 
 /// Returns the names of the environment variables that a node would read as settings.
-pub fn foreign_settings() -> Vec<OsString> {
+pub fn settings_env_vars() -> Vec<OsString> {
     let names = std::env::vars_os().map(|(name, _)| name);
     names.filter(|name| name.to_string_lossy().starts_with(okno_settings::ENV_PREFIX)).collect()
 }
@@ -226,7 +226,7 @@ mod tests {
         node.start().unwrap();
         let deadline = tokio::time::Instant::now() + Duration::from_secs(10);
         let status = loop {
-            if let Some(status) = node.ended().unwrap() {
+            if let Some(status) = node.exit_status().unwrap() {
                 break status;
             }
             assert!(tokio::time::Instant::now() < deadline);

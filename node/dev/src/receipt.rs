@@ -1,7 +1,7 @@
 //! Prints the receipt of the demo case. It is rendered from its template, stored with the case, displayed,
 //! and saved as an HTML file.
 
-use crate::{client::Desk, terminal::Terminal};
+use crate::{client::DemoClient, terminal::Terminal};
 use anyhow::{Context, Result, ensure};
 use okno_client::v1 as proto;
 use std::{
@@ -12,11 +12,11 @@ use std::{
 pub const FILE: &str = "receipt.html";
 /// How long to retry until the receipt is stored. If the leader was just killed, receipts are rendered but
 /// not stored until there is a new one.
-const KEPT_WITHIN: Duration = Duration::from_secs(30);
+const STORE_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(100);
 
-pub async fn print(terminal: &Terminal, officer: &Desk, case: &str, folder: &Path) -> Result<()> {
-    let until = Instant::now() + KEPT_WITHIN;
+pub async fn print(terminal: &Terminal, officer: &DemoClient, case: &str, folder: &Path) -> Result<()> {
+    let deadline = Instant::now() + STORE_TIMEOUT;
     let request = proto::PrintCaseFormRequest {
         case_id: case.to_owned(),
         form: "receipt".to_owned(),
@@ -32,7 +32,7 @@ pub async fn print(terminal: &Terminal, officer: &Desk, case: &str, folder: &Pat
             Err(error) if error.problem().reason == "FORM_NOT_DUE" => error.to_string(),
             Err(error) => return Err(error).context("printing the receipt"),
         };
-        ensure!(Instant::now() < until, "the receipt of case {case} is not kept: {why}");
+        ensure!(Instant::now() < deadline, "the receipt of case {case} is not kept: {why}");
         tokio::time::sleep(POLL).await;
     };
     let again =
@@ -40,7 +40,7 @@ pub async fn print(terminal: &Terminal, officer: &Desk, case: &str, folder: &Pat
     ensure!(again.sheet == sheet, "the receipt of case {case} is not kept as it was printed");
     let path = folder.join(FILE);
     std::fs::write(&path, &sheet).with_context(|| format!("writing {}", path.display()))?;
-    terminal.say(&format!("Расписка напечатана и сохранена в деле: {}", path.display()));
+    terminal.step(&format!("Расписка напечатана и сохранена в деле: {}", path.display()));
     for line in okno_templates::text_of(&sheet).lines() {
         terminal.plain(&format!("          │ {line}"));
     }

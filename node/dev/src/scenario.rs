@@ -4,16 +4,16 @@
 
 use crate::{
     DevArgs,
-    channel::{self, Channel},
+    channel::{self, ChannelDemo},
     cluster::DevCluster,
     demo, fixtures,
-    hall::Hall,
+    hall::HallDemo,
     ledger::Ledger,
-    smev::State,
+    smev::SmevDemo,
     story::Story,
-    terminal::{Terminal, counted, decimal},
+    terminal::{Terminal, decimal, pluralize},
     verify,
-    workstation::Station,
+    workstation::Workstation,
     writers::Writer,
 };
 use anyhow::{Context, Result, bail};
@@ -33,21 +33,21 @@ use tokio::{
 /// The range of delays from the start of the story to the kill of the leader. The story always lasts longer.
 const KILL_AFTER_MS: std::ops::Range<u64> = 1_200..4_200;
 /// How long the cluster runs without the killed node before that node is restarted.
-const AWAY: Duration = Duration::from_millis(1_500);
+const DOWNTIME: Duration = Duration::from_millis(1_500);
 /// The time within which a write must be acknowledged after the kill. Otherwise the demo fails.
-const NEXT_WRITE_WITHIN: Duration = Duration::from_secs(30);
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(60);
+const NEXT_WRITE_TIMEOUT: Duration = Duration::from_secs(30);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(5);
 /// The interval between checks for exited nodes while the cluster is left running.
-const WATCH: Duration = Duration::from_millis(500);
+const WATCH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Runs the whole demo. No child process remains when it returns.
 pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> Result<()> {
     let mut interrupt = signal(SignalKind::interrupt()).context("listening for Ctrl-C")?;
     let mut terminate = signal(SignalKind::terminate()).context("listening for SIGTERM")?;
     let mut cluster = DevCluster::open(directory, arguments.nodes)?;
-    channel::name_connector(&cluster.file)?;
-    let mut state = State::start(&cluster.file).await;
+    channel::configure_connector(&cluster.file)?;
+    let mut state = SmevDemo::start(&cluster.file).await;
     let local = LocalSet::new();
     let played = tokio::select! {
         played = local.run_until(play(arguments, &mut cluster, &mut state, terminal)) => played.map(|()| true),
@@ -58,24 +58,24 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
     drop(local);
     let stays = matches!(played, Ok(true)) && !arguments.once;
     if stays {
-        how_to_talk(&cluster, terminal);
-        state.iter().for_each(|state| state.how_to_talk(terminal));
+        print_usage(&cluster, terminal);
+        state.iter().for_each(|state| state.print_usage(terminal));
         if let Err(error) = demo::open(&cluster, terminal).await {
-            terminal.say(&format!("Войти на страницы не получится: {error:#}"));
+            terminal.step(&format!("Войти на страницы не получится: {error:#}"));
         }
         tokio::select! {
-            () = report_losses(&mut cluster, terminal) => {}
+            () = report_exits(&mut cluster, terminal) => {}
             _ = interrupt.recv() => {}
             _ = terminate.recv() => {}
         }
     }
-    terminal.say("Узлы останавливаются…");
+    terminal.step("Узлы останавливаются…");
     if let Ok(state) = &mut state {
         state.stop().await;
     }
     let bad = cluster.stop_all().await;
     if !bad.is_empty() {
-        terminal.say(&format!("Не остановились сами или завершились с ошибкой: узлы {bad:?}"));
+        terminal.step(&format!("Не остановились сами или завершились с ошибкой: узлы {bad:?}"));
     }
     match played {
         Err(error) => Err(error),
@@ -84,7 +84,7 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
             bail!("nodes {bad:?} did not stop cleanly on SIGTERM")
         }
         Ok(true) => {
-            terminal.say("Все узлы остановлены");
+            terminal.step("Все узлы остановлены");
             Ok(())
         }
     }
@@ -93,7 +93,7 @@ pub async fn run(arguments: &DevArgs, directory: &Path, terminal: &Terminal) -> 
 async fn play(
     arguments: &DevArgs,
     cluster: &mut DevCluster,
-    state: &mut Result<State>,
+    state: &mut Result<SmevDemo>,
     terminal: &Terminal,
 ) -> Result<()> {
     let seed = arguments.seed.unwrap_or_else(|| rand::thread_rng().r#gen::<u32>().into());
@@ -101,32 +101,32 @@ async fn play(
     let nodes = cluster.node_ids();
     terminal.plain(&format!(
         "Okno: {} на этом компьютере, каталог {}",
-        counted(nodes.len(), "узел", "узла", "узлов"),
+        pluralize(nodes.len(), "узел", "узла", "узлов"),
         cluster.file.directory.display()
     ));
     terminal.plain(&format!("Случайный выбор этого запуска повторит ключ --seed {seed}"));
     cluster.start_all()?;
     for node in cluster.file.nodes.clone() {
         let pid = cluster.pid(node.id).unwrap_or_default();
-        terminal.say(&format!("Узел {} запущен: {}, процесс {pid}", node.id, node.endpoint));
+        terminal.step(&format!("Узел {} запущен: {}, процесс {pid}", node.id, node.endpoint));
     }
     let (leader, term) = cluster.wait_ready().await?;
-    terminal.say(&format!("Узлы нашли друг друга, ведёт узел {leader} (срок {term})"));
+    terminal.step(&format!("Узлы нашли друг друга, ведёт узел {leader} (срок {term})"));
 
-    let service = fill(cluster, terminal).await?;
+    let service = load_data(cluster, terminal).await?;
     cluster.wait_level().await?;
     channel::install(cluster.admin(), &service.code, terminal).await?;
 
     let ledger = Ledger::default();
     let stop = Rc::new(Cell::new(false));
     let writers = start_writers(cluster, &ledger, &service, seed, &stop, &run)?;
-    terminal.say(&format!(
+    terminal.step(&format!(
         "{} начали работу в соседнем центре",
-        counted(fixtures::WRITERS, "клиент", "клиента", "клиентов")
+        pluralize(fixtures::WRITERS, "клиент", "клиента", "клиентов")
     ));
-    let kiosk = cluster.desk("kiosk", fixtures::STORY_KIOSK)?;
-    let officer = cluster.desk("operator", fixtures::STORY_OFFICER)?;
-    let station = Station::attach(cluster, &officer).await?;
+    let kiosk = cluster.client("kiosk", fixtures::STORY_KIOSK)?;
+    let officer = cluster.client("operator", fixtures::STORY_OFFICER)?;
+    let station = Workstation::attach(cluster, &officer).await?;
     let mut random = StdRng::seed_from_u64(seed);
     let kill_after = Duration::from_millis(random.gen_range(KILL_AFTER_MS));
     let folder = cluster.file.directory.clone();
@@ -149,7 +149,7 @@ async fn play(
     };
     let events = async {
         let (case, killed) =
-            futures::try_join!(story.tell(), lose_leader(cluster, &ledger, kill_after, terminal))?;
+            futures::try_join!(story.play(), kill_leader(cluster, &ledger, kill_after, terminal))?;
         stop.set(true);
         anyhow::Ok((case, killed))
     };
@@ -157,63 +157,63 @@ async fn play(
     cluster.check_running()?;
     let gap =
         ledger.first_write_after(killed).context("no write was acknowledged after the leader was killed")?;
-    terminal.say(&format!(
+    terminal.step(&format!(
         "Работа окончена: подтверждено {}, обслужено {}, дело {case} пройдено до конца",
-        counted(ledger.writes(), "шаг", "шага", "шагов"),
-        counted(visitors + 1, "посетитель", "посетителя", "посетителей")
+        pluralize(ledger.writes(), "шаг", "шага", "шагов"),
+        pluralize(visitors + 1, "посетитель", "посетителя", "посетителей")
     ));
 
-    let hall = Hall { terminal, kiosk: &kiosk, officer: &officer, ledger: &ledger, service: &service };
-    hall.tell(cluster, station).await.context("the hall")?;
-    let exchange = Channel { terminal, officer: &officer, ledger: &ledger, service: &service, run: &run };
-    exchange.tell(cluster).await.context("the channel")?;
+    let hall = HallDemo { terminal, kiosk: &kiosk, officer: &officer, ledger: &ledger, service: &service };
+    hall.play(cluster, station).await.context("the hall")?;
+    let exchange = ChannelDemo { terminal, officer: &officer, ledger: &ledger, service: &service, run: &run };
+    exchange.play(cluster).await.context("the channel")?;
     match state {
-        Ok(state) => state.tell(cluster, &exchange).await.context("the request to the state")?,
-        Err(why) => terminal.say(&format!("Запрос в учебную СМЭВ не показан: {why:#}")),
+        Ok(state) => state.play(cluster, &exchange).await.context("the request to the state")?,
+        Err(why) => terminal.step(&format!("Запрос в учебную СМЭВ не показан: {why:#}")),
     }
     cluster.check_running()?;
 
-    let verdict = verify::reach(cluster, &ledger).await?;
-    terminal.say(&format!(
+    let verified = verify::check(cluster, &ledger).await?;
+    terminal.step(&format!(
         "Каждый узел прочитан по отдельности из своего хранилища: {}, {}, {}, {} — всё подтверждённое на месте, ничего дважды",
-        counted(verdict.cases, "дело", "дела", "дел"),
-        counted(verdict.documents, "документ", "документа", "документов"),
-        counted(verdict.steps, "шаг дел", "шага дел", "шагов дел"),
-        counted(verdict.tickets, "талон", "талона", "талонов")
+        pluralize(verified.cases, "дело", "дела", "дел"),
+        pluralize(verified.documents, "документ", "документа", "документов"),
+        pluralize(verified.steps, "шаг дел", "шага дел", "шагов дел"),
+        pluralize(verified.tickets, "талон", "талона", "талонов")
     ));
-    terminal.say(&format!(
+    terminal.step(&format!(
         "Цепочки хешей совпадают: запись {}, {}…",
-        verdict.chain_index,
-        short(&verdict.chain)
+        verified.chain_index,
+        short(&verified.chain)
     ));
-    terminal.say(&format!(
+    terminal.step(&format!(
         "Дайджесты всех строк совпадают: запись {}, {}…",
-        verdict.marker_index,
-        short(&verdict.digest)
+        verified.marker_index,
+        short(&verified.digest)
     ));
-    terminal.say(&format!(
+    terminal.step(&format!(
         "Итог: ведущий узел потерян и возвращён, перерыв в записи {} с, не потеряно и не удвоено ничего",
         decimal(gap.as_secs_f64(), 2)
     ));
-    crate::summary::show(cluster, terminal).await.context("the picture of the day")
+    crate::summary::print(cluster, terminal).await.context("the picture of the day")
 }
 
 /// Loads the bundled catalogue and the sample directory through the public API. Returns the service that the
 /// story uses.
-async fn fill(cluster: &DevCluster, terminal: &Terminal) -> Result<Rc<proto::Service>> {
+async fn load_data(cluster: &DevCluster, terminal: &Terminal) -> Result<Rc<proto::Service>> {
     let admin = cluster.admin();
     let loaded = admin.load_catalogue().await.context("loading the catalogue")?;
-    terminal.say(&format!(
+    terminal.step(&format!(
         "Каталог услуг и производственные календари загружены: {}, версия {}",
-        counted((loaded.changed + loaded.unchanged) as usize, "запись", "записи", "записей"),
+        pluralize((loaded.changed + loaded.unchanged) as usize, "запись", "записи", "записей"),
         loaded.version
     ));
     admin.load_directory().await.context("loading the directory")?;
-    terminal.say(&format!(
+    terminal.step(&format!(
         "Загружен справочник: {}, {}, {}",
-        counted(fixtures::offices().len(), "центр", "центра", "центров"),
-        counted(fixtures::windows().len(), "окно", "окна", "окон"),
-        counted(fixtures::people().len(), "сотрудник", "сотрудника", "сотрудников")
+        pluralize(fixtures::offices().len(), "центр", "центра", "центров"),
+        pluralize(fixtures::windows().len(), "окно", "окна", "окон"),
+        pluralize(fixtures::people().len(), "сотрудник", "сотрудника", "сотрудников")
     ));
     // The story suspends and resumes a case, so it needs a service that has a suspension reason and accepts
     // individuals.
@@ -236,13 +236,13 @@ fn start_writers(
     stop: &Rc<Cell<bool>>,
     run: &str,
 ) -> Result<Vec<Writer>> {
-    let kiosk = Rc::new(cluster.desk("kiosk", fixtures::BUSY_KIOSK)?);
+    let kiosk = Rc::new(cluster.client("kiosk", fixtures::BUSY_KIOSK)?);
     let run: Rc<str> = Rc::from(run);
     (0..fixtures::WRITERS)
         .map(|number| {
             Ok(Writer {
                 number,
-                officer: cluster.desk("operator", &fixtures::writer_officer(number))?,
+                officer: cluster.client("operator", &fixtures::writer_officer(number))?,
                 kiosk: Rc::clone(&kiosk),
                 ledger: ledger.clone(),
                 service: Rc::clone(service),
@@ -256,7 +256,7 @@ fn start_writers(
 
 /// Kills the leader with SIGKILL, waits for the next acknowledged write, starts the node again and waits until it has
 /// caught up. Returns the moment of the kill.
-async fn lose_leader(
+async fn kill_leader(
     cluster: &mut DevCluster,
     ledger: &Ledger,
     after: Duration,
@@ -264,49 +264,49 @@ async fn lose_leader(
 ) -> Result<Instant> {
     tokio::time::sleep(after).await;
     let leader = cluster.leader().await?;
-    let alone = cluster.node_ids().len() < 3;
+    let loses_quorum = cluster.node_ids().len() < 3;
     let before = ledger.writes();
     let killed = Instant::now();
     cluster.kill(leader).await?;
-    terminal.say(&format!(
+    terminal.step(&format!(
         "──► Ведущий узел {leader} убит (SIGKILL); до этого подтверждено {}",
-        counted(before, "шаг", "шага", "шагов")
+        pluralize(before, "шаг", "шага", "шагов")
     ));
-    if alone {
+    if loses_quorum {
         // Without this node there is no majority, so nothing is acknowledged before it is back.
         cluster.start(leader)?;
-        terminal.say(&format!("──► Узел {leader} запущен снова: без него нет большинства"));
+        terminal.step(&format!("──► Узел {leader} запущен снова: без него нет большинства"));
     }
     let gap = loop {
         if let Some(gap) = ledger.first_write_after(killed) {
             break gap;
         }
-        if killed.elapsed() > NEXT_WRITE_WITHIN {
-            bail!("no write was acknowledged within {NEXT_WRITE_WITHIN:?} after node {leader} was killed");
+        if killed.elapsed() > NEXT_WRITE_TIMEOUT {
+            bail!("no write was acknowledged within {NEXT_WRITE_TIMEOUT:?} after node {leader} was killed");
         }
         tokio::time::sleep(POLL).await;
     };
     let next = cluster.leader().await?;
-    terminal.say(&format!(
+    terminal.step(&format!(
         "──► Ведёт узел {next}, следующая запись подтверждена через {} с",
         decimal(gap.as_secs_f64(), 2)
     ));
-    if !alone {
-        tokio::time::sleep(AWAY).await;
+    if !loses_quorum {
+        tokio::time::sleep(DOWNTIME).await;
         cluster.start(leader)?;
-        terminal.say(&format!("──► Узел {leader} запущен снова и догоняет"));
+        terminal.step(&format!("──► Узел {leader} запущен снова и догоняет"));
     }
     let behind = ledger.index_highest();
     let started = Instant::now();
-    let applied = cluster.wait_applied(leader, behind, CATCH_UP_WITHIN).await?;
-    terminal.say(&format!(
+    let applied = cluster.wait_applied(leader, behind, CATCH_UP_TIMEOUT).await?;
+    terminal.step(&format!(
         "──► Узел {leader} догнал остальных за {} с (запись {applied})",
         decimal(started.elapsed().as_secs_f64(), 2)
     ));
     Ok(killed)
 }
 
-fn how_to_talk(cluster: &DevCluster, terminal: &Terminal) {
+fn print_usage(cluster: &DevCluster, terminal: &Terminal) {
     let context = cluster.file.context.display();
     terminal.plain("");
     terminal.plain("Кластер работает; Ctrl-C останавливает его. Говорить с ним:");
@@ -323,14 +323,14 @@ fn how_to_talk(cluster: &DevCluster, terminal: &Terminal) {
 
 /// Reports the first node that exits while the cluster is left running. This is not an error, since the
 /// developer may have stopped it.
-async fn report_losses(cluster: &mut DevCluster, terminal: &Terminal) {
+async fn report_exits(cluster: &mut DevCluster, terminal: &Terminal) {
     let mut reported = false;
     loop {
-        tokio::time::sleep(WATCH).await;
+        tokio::time::sleep(WATCH_INTERVAL).await;
         if let Err(error) = cluster.check_running()
             && !reported
         {
-            terminal.say(&format!("{error:#}"));
+            terminal.step(&format!("{error:#}"));
             reported = true;
         }
     }

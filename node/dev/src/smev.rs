@@ -3,7 +3,7 @@
 //! engine is missing, the cluster runs without them.
 
 use crate::{
-    channel::Channel,
+    channel::ChannelDemo,
     cluster::DevCluster,
     prepare::DevFile,
     processes::NodeProcess,
@@ -24,10 +24,10 @@ const UIN: &str = "18810000000000000001";
 /// The directories to search for the modules: this build's source tree, then the installed location.
 const MODULES: [&str; 2] =
     [concat!(env!("CARGO_MANIFEST_DIR"), "/../../ops/modules"), "/usr/share/okno/modules"];
-const READY_WITHIN: Duration = Duration::from_secs(30);
+const READY_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL: Duration = Duration::from_millis(20);
 
-pub struct State {
+pub struct SmevDemo {
     /// The directory with the keys, settings and logs of the three programs.
     folder: PathBuf,
     modules: PathBuf,
@@ -37,7 +37,7 @@ pub struct State {
     programs: [NodeProcess; 3],
 }
 
-impl State {
+impl SmevDemo {
     /// Starts the signer and the emulator, and adds the signer to the nodes' settings. The nodes must not be
     /// running yet. The error explains to the user what is missing.
     pub async fn start(file: &DevFile) -> Result<Self> {
@@ -70,8 +70,8 @@ impl State {
         ensure!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr).trim());
         // Clear the readiness file, so that one from an earlier run is not mistaken for this run's.
         std::fs::write(&ready, "").with_context(|| format!("writing {}", ready.display()))?;
-        started(&mut signer, || std::os::unix::net::UnixStream::connect(&socket).ok()).await?;
-        let (http, ftp) = started(&mut emulator, || {
+        start_and_wait(&mut signer, || std::os::unix::net::UnixStream::connect(&socket).ok()).await?;
+        let (http, ftp) = start_and_wait(&mut emulator, || {
             let line: serde_json::Value = serde_json::from_slice(&std::fs::read(&ready).ok()?).ok()?;
             Some((line["http"].as_str()?.to_owned(), line["ftp"].as_str()?.to_owned()))
         })
@@ -79,29 +79,29 @@ impl State {
         std::fs::write(folder.join("smev.toml"), settings(file, &modules, &http, &ftp)?)
             .context("writing the connector's file")?;
         for node in &file.nodes {
-            name_signer(&node.settings, &socket)
+            configure_signer(&node.settings, &socket)
                 .with_context(|| format!("in {}", node.settings.display()))?;
         }
         Ok(Self { folder, modules, http, programs: [connector, emulator, signer] })
     }
 
     /// Installs the modules, starts the connector, and makes a case request the details of a charge.
-    pub async fn tell(&mut self, cluster: &DevCluster, story: &Channel<'_>) -> Result<()> {
-        let say = |text: String| story.terminal.say(&text);
+    pub async fn play(&mut self, cluster: &DevCluster, story: &ChannelDemo<'_>) -> Result<()> {
+        let say = |text: String| story.terminal.step(&text);
         let modules = self.install(cluster).await?;
         self.programs[0].start()?;
         say(format!("Учебная СМЭВ работает на {}; установлены модули: {}", self.http, modules.join(", ")));
         let case = story.accepted_case("state").await?;
         let values = [("uin".to_owned(), UIN.to_owned())].into();
         let request = proto::KindRequest { kind: "gmp.charges-by-uin".into(), values, ..Default::default() };
-        let ask =
+        let query =
             proto::AskKindsRequest { case_id: case.clone(), requests: vec![request], ..Default::default() };
-        let asked = Instant::now();
-        let number = *story.officer.read(ask).await?.requests.first().context("an ask has a request")?;
+        let sent_at = Instant::now();
+        let number = *story.officer.read(query).await?.requests.first().context("an ask has a request")?;
         say(format!(
             "Дело {case} спрашивает ГИС ГМП о начислении {UIN}: запрос подписан по ГОСТ и уходит в СМЭВ"
         ));
-        let answer = story.until("the state's answer", || async {
+        let answer = story.poll_until("the state's answer", || async {
             let request = proto::GetAnswerRequest { case_id: case.clone(), number, ..Default::default() };
             let read = story.officer.read(request).await?;
             let request = read.request.unwrap_or_default();
@@ -116,13 +116,13 @@ impl State {
         let charge = answer.charges.first().context("the answer has no charge")?;
         say(format!(
             "Ответ ГИС ГМП через {} с: «{}», к оплате {},{:02} ₽; подпись проверена: {}",
-            decimal(asked.elapsed().as_secs_f64(), 1),
+            decimal(sent_at.elapsed().as_secs_f64(), 1),
             charge.purpose,
             charge.to_pay / 100,
             charge.to_pay % 100,
             answer.signed_by,
         ));
-        story.enter(&case).await
+        story.record_steps(&case).await
     }
 
     /// Installs the channel and then every module. Returns the modules' names.
@@ -145,7 +145,7 @@ impl State {
         Ok(names)
     }
 
-    pub fn how_to_talk(&self, terminal: &Terminal) {
+    pub fn print_usage(&self, terminal: &Terminal) {
         terminal.plain(&format!(
             "Учебная СМЭВ (docs/client-developer/emulator.md): http://{}/control",
             self.http
@@ -163,22 +163,22 @@ impl State {
     }
 }
 
-/// Starts a program, and polls `sign` until it returns a value, which shows that the program is ready.
-async fn started<T>(program: &mut NodeProcess, sign: impl Fn() -> Option<T>) -> Result<T> {
+/// Starts a program, and polls `probe` until it returns a value, which shows that the program is ready.
+async fn start_and_wait<T>(program: &mut NodeProcess, probe: impl Fn() -> Option<T>) -> Result<T> {
     program.start()?;
-    let until = Instant::now() + READY_WITHIN;
+    let deadline = Instant::now() + READY_TIMEOUT;
     loop {
-        if let Some(sign) = sign() {
-            return Ok(sign);
+        if let Some(probe) = probe() {
+            return Ok(probe);
         }
-        if program.ended()?.is_some() || Instant::now() > until {
+        if program.exit_status()?.is_some() || Instant::now() > deadline {
             bail!("{}: {}", program.log_path().display(), program.log_tail(1));
         }
         tokio::time::sleep(POLL).await;
     }
 }
 
-fn name_signer(settings: &Path, socket: &Path) -> Result<()> {
+fn configure_signer(settings: &Path, socket: &Path) -> Result<()> {
     let text = std::fs::read_to_string(settings)?;
     let mut table: toml::Table = text.parse()?;
     let section = toml::Table::from_iter([("socket".to_owned(), socket.display().to_string().into())]);

@@ -2,10 +2,10 @@
 //! R-C1, R-C2).
 
 use crate::{
-    client::Desk,
+    client::DemoClient,
     fixtures,
     ledger::Ledger,
-    terminal::{Terminal, counted, decimal},
+    terminal::{Terminal, decimal, pluralize},
 };
 use anyhow::{Context, Result, bail};
 use okno_client::v1 as proto;
@@ -16,13 +16,13 @@ use std::time::{Duration, Instant};
 const PAUSE: Duration = Duration::from_millis(350);
 /// How long to wait for a ticket and its case to be linked. They exchange messages, which usually takes one
 /// commit, but longer during a failover.
-const LINK_WITHIN: Duration = Duration::from_secs(20);
+const LINK_TIMEOUT: Duration = Duration::from_secs(20);
 const POLL: Duration = Duration::from_millis(20);
 
 pub struct Story<'a> {
     pub terminal: &'a Terminal,
-    pub kiosk: &'a Desk,
-    pub officer: &'a Desk,
+    pub kiosk: &'a DemoClient,
+    pub officer: &'a DemoClient,
     pub ledger: &'a Ledger,
     pub service: &'a proto::Service,
     /// A prefix that distinguishes this run's document references from those of earlier runs in the same
@@ -34,9 +34,9 @@ pub struct Story<'a> {
 
 impl Story<'_> {
     /// Performs and narrates all steps of the story. Returns the case id.
-    pub async fn tell(&self) -> Result<String> {
+    pub async fn play(&self) -> Result<String> {
         let (office, window) = (fixtures::STORY_OFFICE, fixtures::STORY_WINDOW);
-        let say = |text: String| self.terminal.say(&text);
+        let say = |text: String| self.terminal.step(&text);
         self.officer.clear_window(office, window, self.ledger).await.context("clearing the window")?;
 
         let begun = Instant::now();
@@ -49,17 +49,17 @@ impl Story<'_> {
             "Анна Образцова берёт талон {} на услугу «{}»{}",
             ticket.number,
             russian(self.service.name.as_ref()),
-            took(begun)
+            delay_suffix(begun)
         ));
         self.pause().await;
 
         let begun = Instant::now();
         self.call(office, window, &ticket).await?;
-        say(format!("Талон {} вызван к окну {window}{}", ticket.number, took(begun)));
+        say(format!("Талон {} вызван к окну {window}{}", ticket.number, delay_suffix(begun)));
         self.pause().await;
         let begun = Instant::now();
         self.officer.begin_service(self.ledger, &ticket, window).await.context("beginning to serve")?;
-        say(format!("Посетительница у окна, приём начат{}", took(begun)));
+        say(format!("Посетительница у окна, приём начат{}", delay_suffix(begun)));
         self.pause().await;
 
         let begun = Instant::now();
@@ -68,7 +68,7 @@ impl Story<'_> {
             .open_case(self.ledger, office, &self.service.code, fixtures::visitor(), Some(&ticket))
             .await
             .context("opening the case")?;
-        say(format!("Открыто дело {case}{}", took(begun)));
+        say(format!("Открыто дело {case}{}", delay_suffix(begun)));
         self.pause().await;
         self.link(&case, &ticket).await?;
         self.documents(&case).await?;
@@ -77,7 +77,7 @@ impl Story<'_> {
         crate::receipt::print(self.terminal, self.officer, &case, self.folder).await?;
         let begun = Instant::now();
         self.officer.finish_service(self.ledger, &ticket, window).await.context("finishing to serve")?;
-        say(format!("Приём по талону {} окончен{}", ticket.number, took(begun)));
+        say(format!("Приём по талону {} окончен{}", ticket.number, delay_suffix(begun)));
         self.pause().await;
 
         let number = self.interagency(&case).await?;
@@ -131,19 +131,19 @@ impl Story<'_> {
 
     /// Waits until the ticket and the case are linked to each other.
     async fn link(&self, case: &str, ticket: &proto::Ticket) -> Result<()> {
-        let until = Instant::now() + LINK_WITHIN;
+        let give_up_at = Instant::now() + LINK_TIMEOUT;
         loop {
             let read = self.officer.get_case(case).await.context("reading the case")?;
             match read.ticket_link.as_str() {
                 "linked" => break,
-                "pending" if Instant::now() < until => tokio::time::sleep(POLL).await,
+                "pending" if Instant::now() < give_up_at => tokio::time::sleep(POLL).await,
                 "pending" => {
-                    bail!("case {case} and ticket {} did not meet within {LINK_WITHIN:?}", ticket.number)
+                    bail!("case {case} and ticket {} did not meet within {LINK_TIMEOUT:?}", ticket.number)
                 }
                 refused => bail!("the queue refused ticket {} of case {case}: {refused}", ticket.number),
             }
         }
-        self.terminal.say(&format!("Талон {} и дело знают друг о друге", ticket.number));
+        self.terminal.step(&format!("Талон {} и дело знают друг о друге", ticket.number));
         Ok(())
     }
 
@@ -162,7 +162,7 @@ impl Story<'_> {
                 .add_document(self.ledger, case, kind, &reference)
                 .await
                 .context("adding a document")?;
-            self.terminal.say(&format!("Документ принят: {name}{}", took(begun)));
+            self.terminal.step(&format!("Документ принят: {name}{}", delay_suffix(begun)));
             self.pause().await;
         }
         Ok(())
@@ -176,12 +176,16 @@ impl Story<'_> {
             .await
             .context("accepting the documents")?;
         let deadline = accepted.deadline.context("an accepted case has no deadline")?;
-        let mark = if deadline.provisional.is_empty() {
+        let suffix = if deadline.provisional.is_empty() {
             String::new()
         } else {
             format!(" (предварительно: {})", deadline.provisional)
         };
-        self.terminal.say(&format!("Документы приняты, срок — {}{mark}{}", deadline.date, took(begun)));
+        self.terminal.step(&format!(
+            "Документы приняты, срок — {}{suffix}{}",
+            deadline.date,
+            delay_suffix(begun)
+        ));
         self.pause().await;
         Ok(())
     }
@@ -197,18 +201,18 @@ impl Story<'_> {
                 .unwrap_or_default(),
             subject: "сведения о регистрации".into(),
         };
-        let answered = self
+        let response = self
             .officer
             .advance(self.ledger, case, Step::RequestInteragency(request))
             .await
             .context("sending an interagency request")?;
-        self.terminal.say(&format!(
+        self.terminal.step(&format!(
             "Направлен межведомственный запрос № {}{}",
-            answered.interagency_number,
-            took(begun)
+            response.interagency_number,
+            delay_suffix(begun)
         ));
         self.pause().await;
-        Ok(answered.interagency_number)
+        Ok(response.interagency_number)
     }
 
     /// Suspends and resumes the case, if its service defines a suspension reason.
@@ -217,9 +221,13 @@ impl Story<'_> {
         let begun = Instant::now();
         let suspend = proto::SuspendStep { reason: reason.code.clone(), term: None };
         self.officer.advance(self.ledger, case, Step::Suspend(suspend)).await.context("suspending")?;
-        let days = reason.longest.as_ref().map(|term| counted(term.days as usize, "день", "дня", "дней"));
+        let days = reason.longest.as_ref().map(|term| pluralize(term.days as usize, "день", "дня", "дней"));
         let days = days.map(|days| format!(", на {days}")).unwrap_or_default();
-        self.terminal.say(&format!("Приостановлено: {}{days}{}", russian(reason.name.as_ref()), took(begun)));
+        self.terminal.step(&format!(
+            "Приостановлено: {}{days}{}",
+            russian(reason.name.as_ref()),
+            delay_suffix(begun)
+        ));
         self.pause().await;
         let resume = proto::ResumeStep { note: "причина устранена".into() };
         self.step(case, Step::Resume(resume), "Возобновлено: причина устранена").await
@@ -228,7 +236,7 @@ impl Story<'_> {
     async fn step(&self, case: &str, step: Step, text: &str) -> Result<()> {
         let begun = Instant::now();
         self.officer.advance(self.ledger, case, step).await.with_context(|| format!("step {text:?}"))?;
-        self.terminal.say(&format!("{text}{}", took(begun)));
+        self.terminal.step(&format!("{text}{}", delay_suffix(begun)));
         self.pause().await;
         Ok(())
     }
@@ -244,7 +252,7 @@ fn russian(text: Option<&proto::Text>) -> &str {
 
 /// Formats the time since `begun` as a suffix for a line. Returns an empty string if the delay is too short
 /// to notice.
-fn took(begun: Instant) -> String {
+fn delay_suffix(begun: Instant) -> String {
     let seconds = begun.elapsed().as_secs_f64();
     if seconds < 0.2 { String::new() } else { format!(" — ждали {} с", decimal(seconds, 2)) }
 }

@@ -13,17 +13,17 @@ use okno_client::v1::{self as proto, ReportUnit};
 const BAR: f64 = 32.0;
 const NAME: usize = 28;
 /// The reports to fetch, each with the columns that are drawn as bar charts.
-const DRAWN: [(&str, &[&str]); 2] = [("cases", &["accepted", "issued"]), ("waits", &["served"])];
+const CHARTS: [(&str, &[&str]); 2] = [("cases", &["accepted", "issued"]), ("waits", &["served"])];
 /// The columns of the `waits` report that are printed only as totals over all offices.
-const TOLD: [&str; 2] = ["wait_average", "wait_in_norm_share"];
+const TOTALS: [&str; 2] = ["wait_average", "wait_in_norm_share"];
 
 /// Fetches and prints today's summary for all offices, as the regional administrator.
-pub async fn show(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
-    let region = cluster.desk("admin", "dev")?;
+pub async fn print(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
+    let region = cluster.client("admin", "dev")?;
     let offset = fixtures::offices().first().map_or(0, |office| office.utc_offset_minutes);
     let today = okno_domain::time::local_date(jiff::Timestamp::now().as_millisecond(), offset);
     let mut reports = Vec::new();
-    for (report, drawn) in DRAWN {
+    for (report, drawn) in CHARTS {
         let query = proto::ReportQuery {
             report: report.to_owned(),
             from: today.to_string(),
@@ -36,36 +36,36 @@ pub async fn show(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
         reports.push((found.report.take().unwrap_or_default().columns, found, drawn));
     }
     terminal.plain(&format!("\nКартина дня, {}", today.strftime("%d.%m.%Y")));
-    let value = |row: &proto::ReportRow, place: usize| row.cells.get(place).and_then(|cell| cell.value);
-    let mut told = Vec::new();
+    let value = |row: &proto::ReportRow, index: usize| row.cells.get(index).and_then(|cell| cell.value);
+    let mut totals = Vec::new();
     for (columns, found, drawn) in &reports {
         let total = found.total.clone().unwrap_or_default();
-        for (place, column) in columns.iter().enumerate() {
-            let all = figure(column, value(&total, place));
-            if TOLD.contains(&column.code.as_str()) {
-                told.push(format!("  {}: {all}", column.title));
+        for (index, column) in columns.iter().enumerate() {
+            let all = format_value(column, value(&total, index));
+            if TOTALS.contains(&column.code.as_str()) {
+                totals.push(format!("  {}: {all}", column.title));
             } else if drawn.contains(&column.code.as_str()) {
                 terminal.plain(&format!("  {}: {all}", column.title));
-                let top = found.rows.iter().filter_map(|row| value(row, place)).fold(1.0, f64::max);
+                let top = found.rows.iter().filter_map(|row| value(row, index)).fold(1.0, f64::max);
                 for row in &found.rows {
-                    let (name, own) = (row.keys.first().map_or("", |key| &key.label), value(row, place));
+                    let (name, own) = (row.keys.first().map_or("", |key| &key.label), value(row, index));
                     terminal.plain(&format!(
                         "    {name:<NAME$.NAME$} {:>5} {}",
-                        figure(column, own),
+                        format_value(column, own),
                         bar(own.unwrap_or(0.0) / top)
                     ));
                 }
             }
         }
     }
-    told.iter().for_each(|line| terminal.plain(line));
-    let signs = region.read(proto::ListSignsRequest { fresh: true, ..Default::default() }).await;
-    let signs = signs.context("reading the signs of trouble")?.signs;
-    if signs.is_empty() {
+    totals.iter().for_each(|line| terminal.plain(line));
+    let warnings = region.read(proto::ListSignsRequest { fresh: true, ..Default::default() }).await;
+    let warnings = warnings.context("reading the signs of trouble")?.signs;
+    if warnings.is_empty() {
         terminal.plain("  Признаков проблем нет");
     }
-    for sign in signs {
-        terminal.plain(&format!("  ! {} {}\n    {}", sign.title, sign.office_name, sign.grounds));
+    for warning in warnings {
+        terminal.plain(&format!("  ! {} {}\n    {}", warning.title, warning.office_name, warning.grounds));
     }
     let home = &cluster.file.nodes.first().context("no nodes")?.pages;
     terminal.plain(&format!(
@@ -75,7 +75,7 @@ pub async fn show(cluster: &DevCluster, terminal: &Terminal) -> Result<()> {
     Ok(())
 }
 
-fn figure(column: &proto::ReportColumn, value: Option<f64>) -> String {
+fn format_value(column: &proto::ReportColumn, value: Option<f64>) -> String {
     value.map_or_else(
         || "—".to_owned(),
         |value| decimal(value, usize::from(column.unit() != ReportUnit::Count)),

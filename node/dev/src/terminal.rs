@@ -20,7 +20,7 @@ impl Terminal {
     }
 
     /// Prints a step, prefixed with the elapsed time.
-    pub fn say(&self, text: &str) {
+    pub fn step(&self, text: &str) {
         write_line(&format!("{:>7} с  {text}", decimal(self.begun.elapsed().as_secs_f64(), 2)));
     }
 }
@@ -39,7 +39,7 @@ pub fn decimal(value: f64, places: usize) -> String {
 }
 
 /// Formats a count with the matching Russian plural form: "1 узел", "3 узла", "16 узлов".
-pub fn counted(count: usize, one: &str, few: &str, many: &str) -> String {
+pub fn pluralize(count: usize, one: &str, few: &str, many: &str) -> String {
     let form = match (count % 10, count % 100) {
         (_, 11..=14) => many,
         (1, _) => one,
@@ -55,7 +55,7 @@ mod tests {
 
     #[test]
     fn counts_take_their_russian_forms() {
-        let nodes = |count| counted(count, "узел", "узла", "узлов");
+        let nodes = |count| pluralize(count, "узел", "узла", "узлов");
         assert_eq!(nodes(1), "1 узел");
         assert_eq!(nodes(3), "3 узла");
         assert_eq!(nodes(11), "11 узлов");

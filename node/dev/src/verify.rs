@@ -4,7 +4,7 @@
 //! `served_by`). A node gets a bounded time to finish applying. After that, any discrepancy is an error.
 
 use crate::{
-    client::Desk,
+    client::DemoClient,
     cluster::DevCluster,
     ledger::{CaseEntry, Ledger, TicketEntry, TicketKey},
 };
@@ -19,17 +19,17 @@ use tokio::time::Instant;
 
 /// How long a node may take to catch up. This is generous, since a node applies thousands of commits per
 /// second.
-const CATCH_UP_WITHIN: Duration = Duration::from_secs(60);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long to wait for the digests of all rows, which nodes compute in the background.
-const DIGEST_WITHIN: Duration = Duration::from_secs(60);
+const DIGEST_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
 /// The number of concurrent reads per node.
 const READS: usize = 16;
 /// The maximum number of discrepancies listed in an error. The rest are only counted.
-const FAULTS_SHOWN: usize = 20;
+const FAULTS_LISTED: usize = 20;
 
 /// The summary of a successful check: the numbers of verified items, and the hashes on which all nodes agree.
-pub struct Verdict {
+pub struct Verified {
     pub cases: usize,
     pub documents: usize,
     pub steps: usize,
@@ -44,28 +44,28 @@ pub struct Verdict {
 
 /// Checks every node against the ledger, and then compares the nodes' digests and hash chains. The error
 /// lists what is missing, duplicated or different.
-pub async fn reach(cluster: &DevCluster, ledger: &Ledger) -> Result<Verdict> {
+pub async fn check(cluster: &DevCluster, ledger: &Ledger) -> Result<Verified> {
     let (cases, tickets) = (ledger.cases(), ledger.tickets());
     for node in cluster.node_ids() {
-        let desk = cluster.desk_at(node, "auditor", "revizor")?;
-        let from = cluster.wait_applied(node, ledger.index_highest(), CATCH_UP_WITHIN).await?;
-        let mut faults = read_cases(&desk, node, from, &cases)
+        let client = cluster.client_at(node, "auditor", "revizor")?;
+        let from = cluster.wait_applied(node, ledger.index_highest(), CATCH_UP_TIMEOUT).await?;
+        let mut faults = read_cases(&client, node, from, &cases)
             .await
             .with_context(|| format!("reading cases of node {node}"))?;
         let offices = ledger.offices_with_tickets();
         faults.extend(
-            read_tickets(&desk, node, from, &offices, &tickets)
+            read_tickets(&client, node, from, &offices, &tickets)
                 .await
                 .with_context(|| format!("reading tickets of node {node}"))?,
         );
         if !faults.is_empty() {
-            let shown = faults.iter().take(FAULTS_SHOWN).cloned().collect::<Vec<_>>().join("\n  ");
-            bail!("node {node} does not hold what was acknowledged ({} faults):\n  {shown}", faults.len());
+            let listed = faults.iter().take(FAULTS_LISTED).cloned().collect::<Vec<_>>().join("\n  ");
+            bail!("node {node} does not hold what was acknowledged ({} faults):\n  {listed}", faults.len());
         }
     }
     let (marker_index, digest) = compare_digests(cluster).await?;
     let (chain_index, chain) = compare_chains(cluster).await?;
-    Ok(Verdict {
+    Ok(Verified {
         documents: cases.values().map(|entry| entry.documents.len()).sum(),
         steps: cases.values().map(|entry| entry.steps.len()).sum(),
         cases: cases.len(),
@@ -78,21 +78,21 @@ pub async fn reach(cluster: &DevCluster, ledger: &Ledger) -> Result<Verdict> {
 }
 
 async fn read_cases(
-    desk: &Desk,
+    client: &DemoClient,
     node: u64,
     from: u64,
     cases: &BTreeMap<String, CaseEntry>,
 ) -> Result<Vec<String>> {
     let faults: Vec<Vec<String>> = futures::stream::iter(cases)
         .map(|(id, entry)| async move {
-            let (meta, case) = match desk.get_case_local(id).await {
+            let (meta, case) = match client.get_case_local(id).await {
                 Ok(found) => found,
                 Err(error) if error.problem().code == tonic::Code::NotFound => {
                     return Ok(vec![format!("case {id} is missing")]);
                 }
                 Err(error) => return Err(anyhow::Error::from(error)),
             };
-            let mut faults = served_by(&meta, node, from);
+            let mut faults = check_read_meta(&meta, node, from);
             faults.extend(compare_case(id, entry, &case));
             Ok(faults)
         })
@@ -102,7 +102,7 @@ async fn read_cases(
     Ok(faults.into_iter().flatten().collect())
 }
 
-fn served_by(meta: &proto::ReadMeta, node: u64, from: u64) -> Vec<String> {
+fn check_read_meta(meta: &proto::ReadMeta, node: u64, from: u64) -> Vec<String> {
     let mut faults = Vec::new();
     if meta.served_by != node {
         faults.push(format!("a read of node {node} was served by node {}", meta.served_by));
@@ -166,7 +166,7 @@ fn compare_case(id: &str, entry: &CaseEntry, case: &proto::Case) -> Vec<String> 
 }
 
 async fn read_tickets(
-    desk: &Desk,
+    client: &DemoClient,
     node: u64,
     from: u64,
     offices: &BTreeSet<String>,
@@ -175,8 +175,8 @@ async fn read_tickets(
     let mut faults = Vec::new();
     let mut found: BTreeMap<TicketKey, proto::TicketState> = BTreeMap::new();
     for office in offices {
-        for (meta, ticket) in desk.list_tickets_local(office).await? {
-            faults.extend(served_by(&meta, node, from));
+        for (meta, ticket) in client.list_tickets_local(office).await? {
+            faults.extend(check_read_meta(&meta, node, from));
             let key = (ticket.office.clone(), ticket.day.clone(), ticket.number.clone());
             let name = format!("{}/{}/{}", key.0, key.1, key.2);
             if found.insert(key, ticket.state()).is_some() {
@@ -211,7 +211,7 @@ fn progress(state: proto::TicketState) -> Option<TicketEntry> {
 /// marker's index and the digest.
 async fn compare_digests(cluster: &DevCluster) -> Result<(u64, String)> {
     let marker = cluster.admin().place_marker().await.context("placing a marker")?;
-    let until = Instant::now() + DIGEST_WITHIN;
+    let deadline = Instant::now() + DIGEST_TIMEOUT;
     loop {
         // Each node also reports the digests that it received from the others. Use only its own.
         let mut own = BTreeMap::new();
@@ -232,8 +232,8 @@ async fn compare_digests(cluster: &DevCluster) -> Result<(u64, String)> {
             };
             return Ok((marker, (*digest).clone()));
         }
-        if Instant::now() > until {
-            bail!("only {} nodes had a digest at index {marker} after {DIGEST_WITHIN:?}", own.len());
+        if Instant::now() > deadline {
+            bail!("only {} nodes had a digest at index {marker} after {DIGEST_TIMEOUT:?}", own.len());
         }
         tokio::time::sleep(POLL).await;
     }
@@ -241,7 +241,7 @@ async fn compare_digests(cluster: &DevCluster) -> Result<(u64, String)> {
 
 /// Waits for a moment at which all nodes have applied the same index, and compares the hash chain there.
 async fn compare_chains(cluster: &DevCluster) -> Result<(u64, String)> {
-    let until = Instant::now() + CATCH_UP_WITHIN;
+    let deadline = Instant::now() + CATCH_UP_TIMEOUT;
     loop {
         let mut heads = BTreeMap::new();
         for node in cluster.node_ids() {
@@ -257,7 +257,7 @@ async fn compare_chains(cluster: &DevCluster) -> Result<(u64, String)> {
             };
             return Ok((*index, (*chain).clone()));
         }
-        if Instant::now() > until {
+        if Instant::now() > deadline {
             bail!("the nodes never stood at the same index: {heads:?}");
         }
         tokio::time::sleep(POLL).await;
@@ -323,7 +323,7 @@ mod tests {
     #[test]
     fn a_read_of_another_nodes_store_is_a_fault() {
         let meta = proto::ReadMeta { served_by: 2, applied_index: 9, resume_token: String::new() };
-        assert_eq!(served_by(&meta, 2, 9), Vec::<String>::new());
-        assert_eq!(served_by(&meta, 1, 10).len(), 2);
+        assert_eq!(check_read_meta(&meta, 2, 9), Vec::<String>::new());
+        assert_eq!(check_read_meta(&meta, 1, 10).len(), 2);
     }
 }

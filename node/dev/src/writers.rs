@@ -1,7 +1,7 @@
 //! The background load of the demo: officers at sixteen windows of another office, each serving its own
 //! visitors. Their acknowledged writes are recorded in the ledger.
 
-use crate::{client::Desk, fixtures, ledger::Ledger};
+use crate::{client::DemoClient, fixtures, ledger::Ledger};
 use anyhow::{Context, Result};
 use okno_client::{CallError, v1 as proto};
 use proto::advance_case_request::Step;
@@ -19,8 +19,8 @@ const DOCUMENTS: std::ops::Range<u32> = 3..9;
 /// A background client that acts as one officer.
 pub struct Writer {
     pub number: usize,
-    pub officer: Desk,
-    pub kiosk: Rc<Desk>,
+    pub officer: DemoClient,
+    pub kiosk: Rc<DemoClient>,
     pub ledger: Ledger,
     pub service: Rc<proto::Service>,
     pub seed: u64,
@@ -60,17 +60,17 @@ impl Writer {
         window: &str,
         visitor: u32,
     ) -> Result<(), CallError> {
-        let (desk, ledger) = (&self.officer, &self.ledger);
+        let (client, ledger) = (&self.officer, &self.ledger);
         let ticket = self.ticket(random, office, window).await?;
         let applicant = fixtures::applicant(self.number as u32 * 10_000 + visitor);
-        let case = desk.open_case(ledger, office, &self.service.code, applicant, ticket.as_ref()).await?;
+        let case = client.open_case(ledger, office, &self.service.code, applicant, ticket.as_ref()).await?;
         let documents = random.gen_range(DOCUMENTS);
         for document in 0..documents {
             if self.stop.get() {
                 break;
             }
             let reference = format!("{}-{}-{visitor}-{document}", self.run, self.number);
-            desk.add_document(ledger, &case, "other", &reference).await?;
+            client.add_document(ledger, &case, "other", &reference).await?;
             self.think(random).await;
         }
         for next in [
@@ -87,11 +87,11 @@ impl Writer {
             if self.stop.get() {
                 break;
             }
-            desk.advance(ledger, &case, next).await?;
+            client.advance(ledger, &case, next).await?;
             self.think(random).await;
         }
         if let Some(ticket) = &ticket {
-            desk.finish_service(ledger, ticket, window).await?;
+            client.finish_service(ledger, ticket, window).await?;
         }
         Ok(())
     }

@@ -12,11 +12,11 @@ pub fn free_bytes(directory: &Path) -> io::Result<u64> {
 pub fn free_and_total_bytes(directory: &Path) -> io::Result<(u64, u64)> {
     let path = CString::new(directory.as_os_str().as_bytes()).map_err(io::Error::other)?;
     // SAFETY: an all-zero statvfs is a valid value of that plain C structure.
-    let mut found: libc::statvfs = unsafe { std::mem::zeroed() };
+    let mut stats: libc::statvfs = unsafe { std::mem::zeroed() };
     // SAFETY: `path` is NUL-terminated, the second argument points to a valid statvfs, and both outlive the
     // call.
-    if unsafe { libc::statvfs(path.as_ptr(), &raw mut found) } != 0 {
+    if unsafe { libc::statvfs(path.as_ptr(), &raw mut stats) } != 0 {
         return Err(io::Error::last_os_error());
     }
-    Ok((found.f_bavail * found.f_frsize, found.f_blocks * found.f_frsize))
+    Ok((stats.f_bavail * stats.f_frsize, stats.f_blocks * stats.f_frsize))
 }

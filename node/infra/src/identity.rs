@@ -156,14 +156,14 @@ fn uris(der: &[u8]) -> Option<Vec<String>> {
 
 /// Returns the identity that an unverified certificate claims, truncated to 200 characters. Use it only for
 /// logging.
-pub fn claimed(der: &[u8]) -> String {
+pub fn claimed_identity(der: &[u8]) -> String {
     let found = uris(der).and_then(|uris| uris.into_iter().next());
     found.map_or_else(|| "nobody of Okno".to_owned(), |uri| uri.chars().take(200).collect())
 }
 
 impl Caller {
     /// Builds an identity from parts that the caller has already validated.
-    pub fn of(cluster: &str, kind: Kind, id: &str) -> Self {
+    pub fn new(cluster: &str, kind: Kind, id: &str) -> Self {
         Self {
             cluster: cluster.into(),
             kind,
@@ -192,12 +192,12 @@ impl Caller {
         if kind == Kind::Peer && id.parse::<u64>().map_or(true, |n| n == 0 || n.to_string() != id) {
             return Err(form("a peer's id is its node id"));
         }
-        Ok(Self::of(cluster, kind, id))
+        Ok(Self::new(cluster, kind, id))
     }
 
     /// Extracts the identity from a DER certificate, which must name exactly one, and checks that it belongs
     /// to `cluster`.
-    pub fn of_certificate(der: &[u8], cluster: &str) -> Result<Self, IdentityError> {
+    pub fn from_certificate(der: &[u8], cluster: &str) -> Result<Self, IdentityError> {
         let uris = uris(der).ok_or(IdentityError::Unreadable)?;
         let [uri] = &uris[..] else { return Err(IdentityError::Count { found: uris.len() }) };
         let caller = Self::parse(uri)?;
@@ -213,7 +213,7 @@ impl Caller {
     /// Checks that the certificate names `node` as a peer of `cluster`. A node may present only such a
     /// certificate, both to clients and to other members.
     pub fn check_own(der: &[u8], cluster: &str, node: u64) -> Result<(), String> {
-        let own = Self::of_certificate(der, cluster).map_err(|error| error.to_string())?;
+        let own = Self::from_certificate(der, cluster).map_err(|error| error.to_string())?;
         if own.node_id() == Some(node) {
             return Ok(());
         }
@@ -283,7 +283,7 @@ mod tests {
     fn a_certificate_must_name_exactly_one_identity_of_this_cluster() {
         let check = |uris: &[&str], expected: Result<&str, &str>| {
             let der = crate::tls::testing::leaf_with_uris(uris);
-            let found = Caller::of_certificate(&der, "kuzbass");
+            let found = Caller::from_certificate(&der, "kuzbass");
             match (found, expected) {
                 (Ok(caller), Ok(principal)) => assert_eq!(caller.principal.as_ref(), principal),
                 (Err(error), Err(reason)) => assert_eq!(error.reason(), reason, "{error}"),
@@ -296,6 +296,6 @@ mod tests {
         check(&["okno://kuzbass/admin/root", "okno://kuzbass/board/1"], Err("CERTIFICATE_WITHOUT_IDENTITY"));
         check(&["okno://altai/admin/root"], Err("CERTIFICATE_WRONG_CLUSTER"));
         check(&["okno://kuzbass/emperor/1"], Err("CERTIFICATE_WITHOUT_IDENTITY"));
-        assert_eq!(Caller::of_certificate(b"rubbish", "kuzbass"), Err(IdentityError::Unreadable));
+        assert_eq!(Caller::from_certificate(b"rubbish", "kuzbass"), Err(IdentityError::Unreadable));
     }
 }

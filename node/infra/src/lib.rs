@@ -18,7 +18,7 @@ use std::error::Error;
 
 /// Formats an error and all its causes as one line for the log. Okno's errors do not repeat their source in
 /// `Display`, so nothing appears twice.
-pub fn chain(error: &dyn Error) -> String {
+pub fn error_chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(inner) = cause {

@@ -3,7 +3,7 @@
 //! runs.
 
 use okno_cluster::shell::raft_log;
-use okno_settings::{Wrong, plain, section};
+use okno_settings::{InvalidSetting, plain, section};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -33,7 +33,7 @@ const RING_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// The maximum length of a field value in an in-memory log line. Longer values are truncated.
 const VALUE_CHARS_MAX: usize = 1_000;
 /// The maximum duration of a temporary log filter, after which the configured filter is restored.
-pub const LASTS_MAX: Duration = Duration::from_secs(24 * 3_600);
+pub const FILTER_DURATION_MAX: Duration = Duration::from_secs(24 * 3_600);
 /// The maximum length of a log filter, which is one line of directives.
 const FILTER_BYTES_MAX: usize = 4_096;
 
@@ -56,28 +56,28 @@ section! {
         /// logs the outcomes.
         filter: String = "info,raft=warn".into();
     }
-    check = good_filter;
+    check = check_filter;
 }
 
-fn good_filter(log: &LogSection) -> Result<(), Wrong> {
+fn check_filter(log: &LogSection) -> Result<(), InvalidSetting> {
     let expected = |error| format!("expected directives such as info,okno_cluster=debug: {error}");
-    parse(&log.filter).map(drop).map_err(|error| Wrong::new("filter", expected(error)))
+    parse(&log.filter).map(drop).map_err(|error| InvalidSetting::new("filter", expected(error)))
 }
 
 /// A callback that replaces the subscriber's filter, or returns an error message.
-type Apply = Box<dyn Fn(EnvFilter) -> Result<(), String> + Send + Sync>;
+type ApplyFilter = Box<dyn Fn(EnvFilter) -> Result<(), String> + Send + Sync>;
 
 /// A handle to the active log filter and the in-memory log. Invariant: `current` is the filter that the
 /// subscriber last received.
 pub struct Logs {
     configured: String,
-    apply: Apply,
-    current: Mutex<Current>,
+    apply: ApplyFilter,
+    current: Mutex<ActiveFilter>,
     pub ring: Arc<Ring>,
 }
 
 #[derive(Clone)]
-struct Current {
+struct ActiveFilter {
     filter: String,
     until: Option<SystemTime>,
     /// The number of filter changes so far. An expiring timer restores the configured filter only if its own
@@ -87,7 +87,7 @@ struct Current {
 
 /// The active log filter, the configured one, and the time at which the active one expires.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Filter {
+pub struct FilterStatus {
     pub filter: String,
     pub configured: String,
     pub until: Option<SystemTime>,
@@ -114,7 +114,7 @@ const LIBRARIES: &[&str] = &[
 
 /// Returns an error message for the first directive that looks misspelt. `EnvFilter` accepts any word as a
 /// target, so `infos` would enable only a module of that name and silence everything else.
-pub fn misspelt(directives: &str) -> Option<String> {
+pub fn find_typo(directives: &str) -> Option<String> {
     directives.split(',').find_map(misspelt_directive)
 }
 
@@ -122,10 +122,10 @@ fn misspelt_directive(directive: &str) -> Option<String> {
     let directive = directive.trim();
     let end = directive.find(['=', '[']).unwrap_or(directive.len());
     let target = directive[..end].trim();
-    let strange = |letter: char| !(letter.is_ascii_alphanumeric() || "_:-.".contains(letter));
+    let invalid_char = |c: char| !(c.is_ascii_alphanumeric() || "_:-.".contains(c));
     let part = target.starts_with("okno") || target.contains(['_', ':']) || LIBRARIES.contains(&target);
     let known = end < directive.len() || part || target.is_empty() || target.parse::<LevelFilter>().is_ok();
-    (!known || target.contains(strange)).then(|| {
+    (!known || target.contains(invalid_char)).then(|| {
         format!(
             "{target:?} is neither a level (off, error, warn, info, debug, trace) nor a part of the program"
         )
@@ -138,16 +138,18 @@ fn misspelt_directive(directive: &str) -> Option<String> {
 /// accepted as aliases, but an explicit directive for `raft` takes precedence. A directive for `okno_node`
 /// also applies to `okno_api` and `okno_infra`, unless the filter names them.
 fn parse(directives: &str) -> Result<EnvFilter, String> {
-    let other_name = |directive: &str| {
+    let raft_alias = |directive: &str| {
         let (target, level) = directive.split_at(directive.find(['=', '[']).unwrap_or(directive.len()));
         let raft = target.trim() == "slog" || target.trim().starts_with("raft::");
         raft.then(|| format!("{}{level}", raft_log::TARGET))
     };
-    let renamed = directives.split(',').filter_map(other_name);
-    let others = directives.split(',').filter(|directive| other_name(directive).is_none());
-    let of_node = directives.split(',').filter_map(|directive| directive.trim().strip_prefix("okno_node"));
-    let of_node = of_node.filter(|level| level.is_empty() || level.starts_with('='));
-    let libraries = of_node.flat_map(|level| ["okno_api", "okno_infra"].map(|name| format!("{name}{level}")));
+    let renamed = directives.split(',').filter_map(raft_alias);
+    let others = directives.split(',').filter(|directive| raft_alias(directive).is_none());
+    let node_levels =
+        directives.split(',').filter_map(|directive| directive.trim().strip_prefix("okno_node"));
+    let node_levels = node_levels.filter(|level| level.is_empty() || level.starts_with('='));
+    let libraries =
+        node_levels.flat_map(|level| ["okno_api", "okno_infra"].map(|name| format!("{name}{level}")));
     let all: Vec<String> = renamed.chain(libraries).chain(others.map(str::to_owned)).collect();
     EnvFilter::try_new(all.join(",")).map_err(|error| error.to_string())
 }
@@ -169,55 +171,55 @@ pub fn install(section: &LogSection) -> Result<Arc<Logs>, String> {
     tracing_subscriber::registry()
         .with(filter)
         .with(output)
-        .with(Keep(ring.clone()))
+        .with(RingLayer(ring.clone()))
         .try_init()
         .map_err(|error| error.to_string())?;
-    let apply: Apply = Box::new(move |filter| handle.reload(filter).map_err(|error| error.to_string()));
+    let apply: ApplyFilter = Box::new(move |filter| handle.reload(filter).map_err(|error| error.to_string()));
     Ok(Logs::new(section.filter.clone(), apply, ring))
 }
 
 impl Logs {
-    fn new(configured: String, apply: Apply, ring: Arc<Ring>) -> Arc<Self> {
-        let current = Current { filter: configured.clone(), until: None, change: 0 };
+    fn new(configured: String, apply: ApplyFilter, ring: Arc<Ring>) -> Arc<Self> {
+        let current = ActiveFilter { filter: configured.clone(), until: None, change: 0 };
         Arc::new(Self { configured, apply, current: Mutex::new(current), ring })
     }
 
-    pub fn filter(&self) -> Filter {
+    pub fn filter(&self) -> FilterStatus {
         let current = self.current.lock().clone();
-        Filter { filter: current.filter, configured: self.configured.clone(), until: current.until }
+        FilterStatus { filter: current.filter, configured: self.configured.clone(), until: current.until }
     }
 
     /// Replaces the log filter, or returns why the new one is invalid. An empty `filter` selects the
-    /// configured one. If `lasts` is given, the configured filter is restored after that time, at most
-    /// [`LASTS_MAX`]. Must be called within a tokio runtime.
-    pub fn set(self: &Arc<Self>, filter: &str, lasts: Option<Duration>) -> Result<Filter, String> {
+    /// configured one. If `duration` is given, the configured filter is restored after that time, at most
+    /// [`FILTER_DURATION_MAX`]. Must be called within a tokio runtime.
+    pub fn set(self: &Arc<Self>, filter: &str, duration: Option<Duration>) -> Result<FilterStatus, String> {
         if filter.len() > FILTER_BYTES_MAX {
             return Err(format!("longer than {FILTER_BYTES_MAX} bytes"));
         }
-        let lasts = lasts.map(|lasts| lasts.min(LASTS_MAX));
+        let duration = duration.map(|duration| duration.min(FILTER_DURATION_MAX));
         let change = {
             let mut current = self.current.lock();
-            if let Some(wrong) = misspelt(filter) {
-                return Err(wrong);
+            if let Some(invalid) = find_typo(filter) {
+                return Err(invalid);
             }
             let filter = if filter.is_empty() { self.configured.as_str() } else { filter };
             (self.apply)(parse(filter)?)?;
-            let until = lasts.map(|lasts| SystemTime::now() + lasts);
-            *current = Current { filter: filter.to_owned(), until, change: current.change + 1 };
+            let until = duration.map(|duration| SystemTime::now() + duration);
+            *current = ActiveFilter { filter: filter.to_owned(), until, change: current.change + 1 };
             current.change
         };
-        if let Some(lasts) = lasts {
+        if let Some(duration) = duration {
             let logs = self.clone();
             tokio::spawn(async move {
-                tokio::time::sleep(lasts).await;
-                logs.give_back(change);
+                tokio::time::sleep(duration).await;
+                logs.restore(change);
             });
         }
         Ok(self.filter())
     }
 
     /// Restores the configured filter, unless the filter has been changed again since change number `change`.
-    fn give_back(&self, change: u64) {
+    fn restore(&self, change: u64) {
         let mut current = self.current.lock();
         if current.change != change {
             return;
@@ -226,7 +228,7 @@ impl Logs {
         match outcome {
             Ok(()) => {
                 *current =
-                    Current { filter: self.configured.clone(), until: None, change: current.change + 1 };
+                    ActiveFilter { filter: self.configured.clone(), until: None, change: current.change + 1 };
             }
             Err(error) => tracing::error!(error, "the log filter of the settings cannot be given back"),
         }
@@ -242,7 +244,7 @@ pub struct Ring {
 
 #[derive(Default)]
 struct Lines {
-    kept: VecDeque<String>,
+    buffer: VecDeque<String>,
     bytes: usize,
 }
 
@@ -250,18 +252,18 @@ impl Ring {
     fn push(&self, line: String) {
         let mut lines = self.lines.lock();
         lines.bytes += line.len();
-        lines.kept.push_back(line);
-        while lines.kept.len() > RING_LINES_MAX || lines.bytes > RING_BYTES_MAX {
-            let Some(gone) = lines.kept.pop_front() else { return };
-            lines.bytes -= gone.len();
+        lines.buffer.push_back(line);
+        while lines.buffer.len() > RING_LINES_MAX || lines.bytes > RING_BYTES_MAX {
+            let Some(evicted) = lines.buffer.pop_front() else { return };
+            lines.bytes -= evicted.len();
         }
     }
 
     /// Returns all buffered lines, each ending with a newline.
     pub fn text(&self) -> String {
         let lines = self.lines.lock();
-        let mut text = String::with_capacity(lines.bytes + lines.kept.len());
-        for line in &lines.kept {
+        let mut text = String::with_capacity(lines.bytes + lines.buffer.len());
+        for line in &lines.buffer {
             text.push_str(line);
             text.push('\n');
         }
@@ -270,9 +272,9 @@ impl Ring {
 }
 
 /// A `tracing` layer that copies the events that pass the filter into the ring buffer.
-struct Keep(Arc<Ring>);
+struct RingLayer(Arc<Ring>);
 
-impl<S: Subscriber> Layer<S> for Keep {
+impl<S: Subscriber> Layer<S> for RingLayer {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let metadata = event.metadata();
         // Trace lines about individual requests and messages would evict the useful ones.
@@ -326,7 +328,7 @@ mod tests {
     fn logs() -> (Arc<Logs>, Arc<Mutex<Vec<String>>>) {
         let given: Arc<Mutex<Vec<String>>> = Arc::default();
         let seen = given.clone();
-        let apply: Apply = Box::new(move |filter| {
+        let apply: ApplyFilter = Box::new(move |filter| {
             seen.lock().push(filter.to_string());
             Ok(())
         });
@@ -348,7 +350,7 @@ mod tests {
         let change = logs.current.lock().change;
         logs.set("warn", None).expect("good");
         // Simulate the expiry of the earlier filter's timer.
-        logs.give_back(change);
+        logs.restore(change);
         assert_eq!(logs.filter().filter, "warn");
         logs.set("", None).expect("good");
         assert_eq!(logs.filter().filter, "info");
@@ -376,11 +378,11 @@ mod tests {
             "okno::tls=debug",
             "[span]=info",
         ] {
-            assert_eq!((parse(good).err(), misspelt(good)), (None, None), "{good}");
+            assert_eq!((parse(good).err(), find_typo(good)), (None, None), "{good}");
         }
-        for wrong in ["infos", "info,warning", "info raft=warn", "info;raft=warn", "verbose", "инфо"] {
-            let told = misspelt(wrong).expect(wrong);
-            assert!(told.contains("neither a level"), "{told}");
+        for invalid in ["infos", "info,warning", "info raft=warn", "info;raft=warn", "verbose", "инфо"] {
+            let message = find_typo(invalid).expect(invalid);
+            assert!(message.contains("neither a level"), "{message}");
         }
     }
 
@@ -398,7 +400,7 @@ mod tests {
         let configured = parse(&LogSection::default().filter).expect("good");
         let (filter, handle) = reload::Layer::<EnvFilter, Registry>::new(configured);
         let ring = Arc::new(Ring::default());
-        let subscriber = tracing_subscriber::registry().with(filter).with(Keep(ring.clone()));
+        let subscriber = tracing_subscriber::registry().with(filter).with(RingLayer(ring.clone()));
         tracing::subscriber::with_default(subscriber, || {
             let mut before = 0;
             let mut passed = |directives: &str| {
@@ -427,7 +429,7 @@ mod tests {
     #[test]
     fn the_ring_keeps_the_newest_lines_within_its_bounds() {
         let ring = Arc::new(Ring::default());
-        let subscriber = tracing_subscriber::registry().with(Keep(ring.clone()));
+        let subscriber = tracing_subscriber::registry().with(RingLayer(ring.clone()));
         tracing::subscriber::with_default(subscriber, || {
             tracing::info!(index = 7_u64, entity = "case/1", "first");
             for n in 0..RING_LINES_MAX {

@@ -17,10 +17,10 @@ pub const BACKTRACE: &str = "OKNO_BACKTRACE";
 /// Replaces the standard panic hook for the whole process. Call it after logging is installed.
 pub fn install() {
     let backtrace = std::env::var_os(BACKTRACE).is_some_and(|value| value == "1");
-    panic::set_hook(Box::new(move |panic| tell(panic, backtrace)));
+    panic::set_hook(Box::new(move |panic| log_panic(panic, backtrace)));
 }
 
-fn tell(panic: &PanicHookInfo<'_>, backtrace: bool) {
+fn log_panic(panic: &PanicHookInfo<'_>, backtrace: bool) {
     let thread = std::thread::current();
     let thread = thread.name().unwrap_or("unnamed");
     let message = message_of(panic);

@@ -9,40 +9,40 @@ use std::{
 };
 
 /// The time for which repeats of a logged line are suppressed.
-const QUIET: Duration = Duration::from_secs(60);
-/// The maximum number of distinct lines tracked. At the limit, lines older than [`QUIET`] are dropped. If
+const SUPPRESS_FOR: Duration = Duration::from_secs(60);
+/// The maximum number of distinct lines tracked. At the limit, lines older than [`SUPPRESS_FOR`] are dropped. If
 /// that frees no space, all are dropped.
 const LINES_MAX: usize = 1_024;
 
 /// A rate limiter that tracks when each distinct log line was last written.
 #[derive(Debug, Default)]
-pub struct Seldom(Mutex<HashMap<String, Said>>);
+pub struct LogLimiter(Mutex<HashMap<String, LastLogged>>);
 
 #[derive(Debug)]
-struct Said {
+struct LastLogged {
     at: Instant,
     /// The number of repeats suppressed since the line was last logged.
-    held: u64,
+    suppressed: u64,
 }
 
-impl Seldom {
+impl LogLimiter {
     /// Returns `None` if `line` must be suppressed. Otherwise marks it as logged at `now` and returns the
     /// number of repeats suppressed since the previous time.
     pub fn due(&self, line: String, now: Instant) -> Option<u64> {
         let mut lines = self.0.lock();
-        if let Some(said) = lines.get_mut(&line)
-            && now < said.at + QUIET
+        if let Some(last) = lines.get_mut(&line)
+            && now < last.at + SUPPRESS_FOR
         {
-            said.held += 1;
+            last.suppressed += 1;
             return None;
         }
         if lines.len() >= LINES_MAX {
-            lines.retain(|_, said| now < said.at + QUIET);
+            lines.retain(|_, last| now < last.at + SUPPRESS_FOR);
         }
         if lines.len() >= LINES_MAX {
             lines.clear();
         }
-        Some(lines.insert(line, Said { at: now, held: 0 }).map_or(0, |before| before.held))
+        Some(lines.insert(line, LastLogged { at: now, suppressed: 0 }).map_or(0, |before| before.suppressed))
     }
 }
 
@@ -52,8 +52,8 @@ mod tests {
 
     #[test]
     fn a_line_is_said_once_a_minute() {
-        let (seldom, begin) = (Seldom::default(), Instant::now());
-        let due = |line: &str, seconds| seldom.due(line.to_owned(), begin + Duration::from_secs(seconds));
+        let (limiter, begin) = (LogLimiter::default(), Instant::now());
+        let due = |line: &str, seconds| limiter.due(line.to_owned(), begin + Duration::from_secs(seconds));
         assert_eq!(due("10.0.0.1 revoked", 0), Some(0));
         assert_eq!(due("10.0.0.1 revoked", 1), None);
         assert_eq!(due("10.0.0.2 revoked", 1), Some(0), "another one is another line");
@@ -62,6 +62,6 @@ mod tests {
         for line in 0..5 * LINES_MAX {
             assert_eq!(due(&line.to_string(), 61), Some(0));
         }
-        assert!(seldom.0.lock().len() <= LINES_MAX);
+        assert!(limiter.0.lock().len() <= LINES_MAX);
     }
 }

@@ -5,7 +5,7 @@
 //! `config` crate is not used because it merges first and loses line numbers.
 
 pub use okno_settings::ENV_PREFIX;
-use okno_settings::{Wrong, read_text};
+use okno_settings::{InvalidSetting, read_text};
 use serde::{Serialize, de::DeserializeOwned};
 use std::{
     fmt,
@@ -24,7 +24,7 @@ const ENV_FAULTS: &[&str] =
 /// A setting given by an environment variable or a flag, which overrides the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Override {
-    pub place: Source,
+    pub origin: Source,
     /// The setting's dotted path, such as `node.data_dir`.
     pub key: String,
     pub value: String,
@@ -64,20 +64,20 @@ pub enum SettingsError {
         source: std::io::Error,
     },
     /// A setting is invalid; `detail` describes what was expected.
-    #[error("{place}: {key}: {detail}")]
-    Invalid { place: Source, key: String, detail: String },
+    #[error("{origin}: {key}: {detail}")]
+    Invalid { origin: Source, key: String, detail: String },
 }
 
 impl Override {
     /// Parses the `key=value` argument of a `--set` flag.
     pub fn from_flag(text: &str) -> Result<Self, SettingsError> {
-        let place = Source::Flag(format!("--set {text}"));
+        let origin = Source::Flag(format!("--set {text}"));
         match text.split_once('=') {
             Some((key, value)) if !key.trim().is_empty() => {
-                Ok(Self { place, key: key.trim().to_owned(), value: value.to_owned() })
+                Ok(Self { origin, key: key.trim().to_owned(), value: value.to_owned() })
             }
             _ => Err(SettingsError::Invalid {
-                place,
+                origin,
                 key: "--set".into(),
                 detail: "expected key=value".into(),
             }),
@@ -91,7 +91,7 @@ impl Override {
             .filter(|(name, _)| !ENV_RESERVED.iter().chain(ENV_FAULTS).any(|known| known == name))
             .map(|(name, value)| {
                 let key = name[ENV_PREFIX.len()..].to_ascii_lowercase().replace("__", ".");
-                Self { place: Source::Variable(name), key, value }
+                Self { origin: Source::Variable(name), key, value }
             })
             .collect();
         found.sort_by(|a, b| a.key.cmp(&b.key));
@@ -125,11 +125,11 @@ where
             .map_err(|source| SettingsError::Read { path: path.to_owned(), source })?,
         None => String::new(),
     };
-    of_text(path.unwrap_or(Path::new("settings")), &text, overrides)
+    from_text(path.unwrap_or(Path::new("settings")), &text, overrides)
 }
 
 /// Parses `text` as a settings file and applies `overrides`, like [`load_as`]. `path` is used only in errors.
-pub fn of_text<S>(path: &Path, text: &str, overrides: &[Override]) -> Result<S, SettingsError>
+pub fn from_text<S>(path: &Path, text: &str, overrides: &[Override]) -> Result<S, SettingsError>
 where
     S: okno_settings::Value + Default + Serialize + DeserializeOwned,
 {
@@ -137,7 +137,7 @@ where
         let line = error.span().map(|span| line_of(text, span.start));
         let key = error.span().and_then(|span| key_at(text, span.start)).unwrap_or_else(|| "(file)".into());
         SettingsError::Invalid {
-            place: Source::File { path: path.to_owned(), line },
+            origin: Source::File { path: path.to_owned(), line },
             key,
             detail: error.message().trim().replace('\n', ", "),
         }
@@ -147,29 +147,29 @@ where
     // `disk.stop` have different ones.
     let mut merged = Table::try_from(S::default()).expect("settings are values that TOML can hold");
     merge(&mut merged, toml::from_str(text).map_err(|error| file_error(&error))?);
-    for one in overrides {
-        let table = one.table();
-        of_table::<S>(table.clone()).map_err(|error| SettingsError::Invalid {
-            place: one.place.clone(),
-            key: one.key.clone(),
+    for item in overrides {
+        let table = item.table();
+        from_table::<S>(table.clone()).map_err(|error| SettingsError::Invalid {
+            origin: item.origin.clone(),
+            key: item.key.clone(),
             detail: error.message().trim().replace('\n', ", "),
         })?;
         merge(&mut merged, table);
     }
-    let settings = of_table::<S>(merged).map_err(|error| SettingsError::Invalid {
-        place: Source::Default,
+    let settings = from_table::<S>(merged).map_err(|error| SettingsError::Invalid {
+        origin: Source::Default,
         key: "(merged)".into(),
         detail: error.message().to_owned(),
     })?;
-    settings.check().map_err(|Wrong { key, detail }| SettingsError::Invalid {
-        place: place_of(path, text, overrides, &key),
+    settings.check().map_err(|InvalidSetting { key, detail }| SettingsError::Invalid {
+        origin: source_of(path, text, overrides, &key),
         key,
         detail,
     })?;
     Ok(settings)
 }
 
-fn of_table<S: DeserializeOwned>(table: Table) -> Result<S, toml::de::Error> {
+fn from_table<S: DeserializeOwned>(table: Table) -> Result<S, toml::de::Error> {
     Value::Table(table).try_into()
 }
 
@@ -193,9 +193,9 @@ fn below<'a>(key: &'a str, table: &str) -> Option<&'a str> {
 
 /// Returns the source that set `key`: the last override of the key or of an enclosing table, otherwise its
 /// line in the file, otherwise [`Source::Default`].
-fn place_of(path: &Path, text: &str, overrides: &[Override], key: &str) -> Source {
-    if let Some(found) = overrides.iter().rev().find(|one| below(key, &one.key).is_some()) {
-        return found.place.clone();
+fn source_of(path: &Path, text: &str, overrides: &[Override], key: &str) -> Source {
+    if let Some(found) = overrides.iter().rev().find(|item| below(key, &item.key).is_some()) {
+        return found.origin.clone();
     }
     match line_of_key(text, key) {
         Some(line) => Source::File { path: path.to_owned(), line: Some(line) },

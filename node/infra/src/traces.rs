@@ -4,14 +4,14 @@
 //!
 //! A slow or unavailable collector causes only the loss of spans, and no call ever waits for it. A finished
 //! span enters a bounded queue, or is dropped and counted. One task exports the queue in batches, each with
-//! the timeout [`EXPORT_WITHIN`].
+//! the timeout [`EXPORT_TIMEOUT`].
 //!
 //! A span records the method, the status code, the kind of caller and the node. It contains no id of a
 //! person, case or request, because traces leave the cluster.
 
 use anyhow::{Context as _, Result};
 use http::HeaderValue;
-use okno_settings::{Wrong, between, section};
+use okno_settings::{InvalidSetting, between, section};
 use opentelemetry::{
     Context, KeyValue,
     trace::{
@@ -41,11 +41,11 @@ const QUEUE_MAX: usize = 8_192;
 /// The maximum number of spans in one export request.
 const BATCH_MAX: usize = 512;
 /// The time after which a partial batch is exported.
-const BATCH_EVERY: Duration = Duration::from_secs(1);
+const BATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// The timeout for exporting one batch. A batch that times out is dropped.
-const EXPORT_WITHIN: Duration = Duration::from_secs(3);
+const EXPORT_TIMEOUT: Duration = Duration::from_secs(3);
 /// The time allowed for exporting the remaining spans at shutdown.
-const FINISH_WITHIN: Duration = Duration::from_secs(1);
+const FINISH_TIMEOUT: Duration = Duration::from_secs(1);
 /// The maximum accepted length of a `traceparent` header. Version 00 has 55 characters.
 pub const TRACEPARENT_MAX: usize = 128;
 
@@ -58,27 +58,27 @@ section! {
         /// The fraction of calls that are traced when the caller sends no sampling decision.
         sample_ratio: f64 = 0.01, between(0.0, 1.0);
     }
-    check = plain_endpoint;
+    check = check_endpoint;
 }
 
-fn plain_endpoint(tracing: &TracingSection) -> Result<(), Wrong> {
+fn check_endpoint(tracing: &TracingSection) -> Result<(), InvalidSetting> {
     let endpoint = &tracing.otlp_endpoint;
     let plain = |uri: http::Uri| uri.scheme_str() == Some("http");
     if endpoint.is_empty() || endpoint.parse().is_ok_and(plain) {
         return Ok(());
     }
-    Err(Wrong::new("otlp_endpoint", format!("expected http://host:port, found {endpoint}")))
+    Err(InvalidSetting::new("otlp_endpoint", format!("expected http://host:port, found {endpoint}")))
 }
 
 /// Counters of spans that were exported, dropped because the queue was full, or lost in a failed export.
 #[derive(Debug, Default)]
-pub struct Figures {
+pub struct TraceMetrics {
     sent: AtomicU64,
     dropped: AtomicU64,
     failed: AtomicU64,
 }
 
-impl Figures {
+impl TraceMetrics {
     pub fn list(&self) -> Vec<(&'static str, f64)> {
         let of = |counter: &AtomicU64| counter.load(Relaxed) as f64;
         vec![
@@ -91,17 +91,17 @@ impl Figures {
 
 /// A span processor that queues finished spans for export, and drops them if the queue is full.
 #[derive(Debug)]
-struct Queue {
+struct QueueProcessor {
     send: mpsc::Sender<SpanData>,
-    figures: Arc<Figures>,
+    metrics: Arc<TraceMetrics>,
 }
 
-impl SpanProcessor for Queue {
+impl SpanProcessor for QueueProcessor {
     fn on_start(&self, _: &mut Span, _: &Context) {}
 
     fn on_end(&self, span: SpanData) {
         if self.send.try_send(span).is_err() {
-            self.figures.dropped.fetch_add(1, Relaxed);
+            self.metrics.dropped.fetch_add(1, Relaxed);
         }
     }
 
@@ -114,7 +114,7 @@ impl SpanProcessor for Queue {
     }
 }
 
-struct On {
+struct Enabled {
     tracer: SdkTracer,
     // Keeps the provider alive, because spans hold only weak references to it.
     _provider: SdkTracerProvider,
@@ -126,8 +126,8 @@ struct On {
 /// unchanged.
 #[derive(Default)]
 pub struct Traces {
-    on: Option<On>,
-    figures: Arc<Figures>,
+    enabled: Option<Enabled>,
+    metrics: Arc<TraceMetrics>,
 }
 
 impl Traces {
@@ -140,7 +140,7 @@ impl Traces {
         let mut exporter = SpanExporter::builder()
             .with_tonic()
             .with_endpoint(endpoint)
-            .with_timeout(EXPORT_WITHIN)
+            .with_timeout(EXPORT_TIMEOUT)
             .build()
             .with_context(|| format!("tracing.otlp_endpoint {endpoint}"))?;
         let attributes = [
@@ -151,23 +151,24 @@ impl Traces {
         ];
         let resource = Resource::builder_empty().with_attributes(attributes).build();
         exporter.set_resource(&resource);
-        let figures = Arc::new(Figures::default());
+        let metrics = Arc::new(TraceMetrics::default());
         let (send, queue) = mpsc::channel(QUEUE_MAX);
         let sampler = Sampler::ParentBased(Box::new(Sampler::TraceIdRatioBased(settings.sample_ratio)));
         let provider = SdkTracerProvider::builder()
-            .with_span_processor(Queue { send, figures: figures.clone() })
+            .with_span_processor(QueueProcessor { send, metrics: metrics.clone() })
             .with_sampler(sampler)
             .with_resource(resource)
             .build();
         let stop = CancellationToken::new();
-        let task = tokio::spawn(export(queue, exporter, figures.clone(), stop.clone()));
+        let task = tokio::spawn(export(queue, exporter, metrics.clone(), stop.clone()));
         let tracer = provider.tracer("okno");
-        let on = On { tracer, _provider: provider, stop, task: parking_lot::Mutex::new(Some(task)) };
-        Ok(Self { on: Some(on), figures })
+        let enabled =
+            Enabled { tracer, _provider: provider, stop, task: parking_lot::Mutex::new(Some(task)) };
+        Ok(Self { enabled: Some(enabled), metrics })
     }
 
-    pub fn figures(&self) -> Arc<Figures> {
-        self.figures.clone()
+    pub fn metrics(&self) -> Arc<TraceMetrics> {
+        self.metrics.clone()
     }
 
     /// Starts the span of an incoming call, under the caller's `traceparent` header if it is valid. Returns
@@ -178,7 +179,7 @@ impl Traces {
         caller: &'static str,
         parent: Option<&HeaderValue>,
     ) -> Option<CallSpan> {
-        let on = self.on.as_ref()?;
+        let enabled = self.enabled.as_ref()?;
         let (service, name) = method.trim_start_matches('/').split_once('/').unwrap_or(("", method));
         let attributes = [
             KeyValue::new("rpc.system", "grpc"),
@@ -190,28 +191,28 @@ impl Traces {
             .with_kind(SpanKind::Server)
             .with_attributes(attributes);
         let parent = parent.and_then(|value| value.to_str().ok()).unwrap_or_default();
-        Some(CallSpan(builder.start_with_context(&on.tracer, &context_of(parent))))
+        Some(CallSpan(builder.start_with_context(&enabled.tracer, &context_of(parent))))
     }
 
     /// Starts a span on the leader for a call that node `from` forwarded. Returns `None` if tracing is off or
     /// `parent` is not a valid trace context.
     pub fn forwarded(&self, from: u64, parent: &str) -> Option<CallSpan> {
-        let on = self.on.as_ref()?;
-        remote(parent)?;
+        let enabled = self.enabled.as_ref()?;
+        parse_traceparent(parent)?;
         let from = i64::try_from(from).unwrap_or(i64::MAX);
         let builder = SpanBuilder::from_name("okno.forwarded")
             .with_kind(SpanKind::Server)
             .with_attributes([KeyValue::new("okno.from.node", from)]);
-        Some(CallSpan(builder.start_with_context(&on.tracer, &context_of(parent))))
+        Some(CallSpan(builder.start_with_context(&enabled.tracer, &context_of(parent))))
     }
 
-    /// Stops the exporter and waits up to [`FINISH_WITHIN`] for it to send the queued spans.
+    /// Stops the exporter and waits up to [`FINISH_TIMEOUT`] for it to send the queued spans.
     pub async fn finish(&self) {
-        let Some(on) = &self.on else { return };
-        on.stop.cancel();
-        let task = on.task.lock().take();
+        let Some(enabled) = &self.enabled else { return };
+        enabled.stop.cancel();
+        let task = enabled.task.lock().take();
         if let Some(task) = task
-            && tokio::time::timeout(FINISH_WITHIN, task).await.is_err()
+            && tokio::time::timeout(FINISH_TIMEOUT, task).await.is_err()
         {
             tracing::debug!("the last spans were not taken in time");
         }
@@ -247,7 +248,7 @@ impl CallSpan {
 }
 
 /// Parses a W3C `traceparent` value. Returns `None` if it is malformed.
-fn remote(traceparent: &str) -> Option<SpanContext> {
+fn parse_traceparent(traceparent: &str) -> Option<SpanContext> {
     if traceparent.len() > TRACEPARENT_MAX {
         return None;
     }
@@ -274,7 +275,7 @@ fn remote(traceparent: &str) -> Option<SpanContext> {
 }
 
 fn context_of(traceparent: &str) -> Context {
-    match remote(traceparent) {
+    match parse_traceparent(traceparent) {
         Some(parent) => Context::new().with_remote_span_context(parent),
         None => Context::new(),
     }
@@ -285,13 +286,13 @@ fn context_of(traceparent: &str) -> Context {
 async fn export(
     mut queue: mpsc::Receiver<SpanData>,
     exporter: SpanExporter,
-    figures: Arc<Figures>,
+    metrics: Arc<TraceMetrics>,
     stop: CancellationToken,
 ) {
     let mut batch = Vec::with_capacity(BATCH_MAX);
-    let mut well = true;
+    let mut healthy = true;
     loop {
-        let until = tokio::time::Instant::now() + BATCH_EVERY;
+        let until = tokio::time::Instant::now() + BATCH_INTERVAL;
         while batch.len() < BATCH_MAX {
             let room = BATCH_MAX - batch.len();
             tokio::select! {
@@ -303,24 +304,27 @@ async fn export(
         }
         if !batch.is_empty() {
             let count = batch.len() as u64;
-            let sent = tokio::time::timeout(EXPORT_WITHIN, exporter.export(std::mem::take(&mut batch))).await;
+            let sent =
+                tokio::time::timeout(EXPORT_TIMEOUT, exporter.export(std::mem::take(&mut batch))).await;
             let fault = match sent {
                 Ok(Ok(())) => None,
                 Ok(Err(error)) => Some(error.to_string()),
-                Err(_) => Some(format!("no answer within {EXPORT_WITHIN:?}")),
+                Err(_) => Some(format!("no answer within {EXPORT_TIMEOUT:?}")),
             };
-            let counter = if fault.is_none() { &figures.sent } else { &figures.failed };
+            let counter = if fault.is_none() { &metrics.sent } else { &metrics.failed };
             counter.fetch_add(count, Relaxed);
             // Log only changes between success and failure, not every batch.
             match &fault {
-                Some(reason) if well => tracing::warn!(reason, "the collector of traces does not take spans"),
-                None if !well => tracing::info!("the collector of traces takes spans again"),
+                Some(reason) if healthy => {
+                    tracing::warn!(reason, "the collector of traces does not take spans")
+                }
+                None if !healthy => tracing::info!("the collector of traces takes spans again"),
                 _ => {}
             }
-            well = fault.is_none();
+            healthy = fault.is_none();
         }
         // At shutdown, drain the queue, but give up as soon as an export fails.
-        if queue.is_empty() && (stop.is_cancelled() || queue.is_closed()) || stop.is_cancelled() && !well {
+        if queue.is_empty() && (stop.is_cancelled() || queue.is_closed()) || stop.is_cancelled() && !healthy {
             return;
         }
     }
@@ -339,10 +343,12 @@ mod tests {
 
     #[test]
     fn only_whole_trace_contexts_are_taken() {
-        assert!(remote(PARENT).is_some_and(|context| context.is_sampled()));
-        assert!(remote(&PARENT.replace("-01", "-00")).is_some_and(|context| !context.is_sampled()));
+        assert!(parse_traceparent(PARENT).is_some_and(|context| context.is_sampled()));
+        assert!(
+            parse_traceparent(&PARENT.replace("-01", "-00")).is_some_and(|context| !context.is_sampled())
+        );
         let later = format!("{}-more", PARENT.replacen("00", "cc", 1));
-        assert!(remote(&later).is_some(), "a later version may say more");
+        assert!(parse_traceparent(&later).is_some(), "a later version may say more");
         for bad in [
             "".to_owned(),
             "00".to_owned(),
@@ -355,7 +361,7 @@ mod tests {
             PARENT.replace("4bf9", "\u{44f}\u{44f}"),
             "0".repeat(TRACEPARENT_MAX + 1),
         ] {
-            assert!(remote(&bad).is_none(), "{bad}");
+            assert!(parse_traceparent(&bad).is_none(), "{bad}");
         }
     }
 
@@ -364,19 +370,19 @@ mod tests {
         let off = Traces::start(&TracingSection::default(), "region", 1).expect("off");
         assert!(off.call("/okno.v1.CaseService/GetCase", "operator", None).is_none());
         // Nothing listens on this port.
-        let on = Traces::start(&settings("http://127.0.0.1:9"), "region", 1).expect("on");
+        let enabled = Traces::start(&settings("http://127.0.0.1:9"), "region", 1).expect("on");
         let parent = HeaderValue::from_static(PARENT);
-        let span = on.call("/okno.v1.CaseService/GetCase", "operator", Some(&parent)).expect("a span");
+        let span = enabled.call("/okno.v1.CaseService/GetCase", "operator", Some(&parent)).expect("a span");
         let own = span.traceparent();
         assert!(own.starts_with("00-4bf92f3577b34da6a3ce929d0e0e4736-") && own.ends_with("-01"), "{own}");
         assert_ne!(own, PARENT, "the span's own id");
-        let follows = on.forwarded(2, &own).expect("a span");
+        let follows = enabled.forwarded(2, &own).expect("a span");
         assert_eq!(follows.traceparent()[..35], own[..35]);
-        assert!(on.forwarded(2, "nonsense").is_none());
+        assert!(enabled.forwarded(2, "nonsense").is_none());
         follows.done();
         span.end(0);
-        on.finish().await;
-        assert_eq!(on.figures.failed.load(Relaxed), 2, "nobody took them, and that is all");
+        enabled.finish().await;
+        assert_eq!(enabled.metrics.failed.load(Relaxed), 2, "nobody took them, and that is all");
     }
 
     /// A collector that accepts connections but never responds does not slow calls down. Memory stays
@@ -391,23 +397,23 @@ mod tests {
                 held.push(connection);
             }
         });
-        let on = Traces::start(&settings(&endpoint), "region", 1).expect("on");
+        let enabled = Traces::start(&settings(&endpoint), "region", 1).expect("on");
         let calls = 3 * QUEUE_MAX;
         let began = Instant::now();
         for _ in 0..calls {
-            on.call("/okno.v1.CaseService/GetCase", "operator", None).expect("a span").end(0);
+            enabled.call("/okno.v1.CaseService/GetCase", "operator", None).expect("a span").end(0);
         }
-        let took = began.elapsed();
-        eprintln!("{calls} spans in {took:?}, {:?} each", took / u32::try_from(calls).expect("few"));
+        let received = began.elapsed();
+        eprintln!("{calls} spans in {received:?}, {:?} each", received / u32::try_from(calls).expect("few"));
         let of = |counter: &AtomicU64| usize::try_from(counter.load(Relaxed)).expect("few");
-        let dropped = of(&on.figures.dropped);
+        let dropped = of(&enabled.metrics.dropped);
         assert!(
             dropped >= calls - QUEUE_MAX - 4 * BATCH_MAX,
             "{dropped} were dropped: the queue has a bound"
         );
-        on.finish().await;
+        enabled.finish().await;
         assert!(
-            of(&on.figures.sent) == 0 && began.elapsed() < took + EXPORT_WITHIN * 2,
+            of(&enabled.metrics.sent) == 0 && began.elapsed() < received + EXPORT_TIMEOUT * 2,
             "the end waits for nobody"
         );
         hang.abort();

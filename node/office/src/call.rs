@@ -18,20 +18,20 @@ const TIMEOUT: &str = "grpc-timeout";
 /// The size of the gRPC message prefix: a compression flag and the length.
 const PREFIX_BYTES: usize = 5;
 /// The size limit of a buffered response, in bytes. It equals the limit of clients.
-const ANSWER_BYTES_MAX: usize = 16 * 1024 * 1024;
+const RESPONSE_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The timeout of a call that specifies none. This default and the maximum below are the same as on a node.
 const DEADLINE_DEFAULT: Duration = Duration::from_secs(15);
 const DEADLINE_MAX: Duration = Duration::from_secs(600);
 /// A margin subtracted from the caller's deadline, so that the caller receives the error before its own timer
 /// fires.
-const WAY_BACK: Duration = Duration::from_millis(40);
+const RESPONSE_MARGIN: Duration = Duration::from_millis(40);
 /// The methods with a request stream. A stream is not buffered, so it can be sent only once.
-const BOTH_WAYS: [&str; 2] = ["/okno.v1.WorkstationService/Attach", "/okno.v1.Connectors/AttachConnector"];
+const BIDI_METHODS: [&str; 2] = ["/okno.v1.WorkstationService/Attach", "/okno.v1.Connectors/AttachConnector"];
 
 /// The first field, which the requests of all mutating methods share. It gives access to `meta` without
 /// knowing the method.
 #[derive(Clone, PartialEq, Message)]
-struct Identified {
+struct WithMeta {
     #[prost(message, optional, tag = "1")]
     meta: Option<v1::RequestMeta>,
 }
@@ -49,9 +49,9 @@ pub struct Call {
     pub effect: Option<Effect>,
     pub language: Language,
     pub deadline: Instant,
-    /// The number of the next attempt. `named` is the attempt number that the caller sent.
+    /// The number of the next attempt. `caller_attempt` is the attempt number that the caller sent.
     attempt: u32,
-    named: u32,
+    caller_attempt: u32,
 }
 
 impl Call {
@@ -60,8 +60,8 @@ impl Call {
         let (head, body) = request.into_parts();
         let path = head.uri.path().to_owned();
         let language = language_of(&head.headers);
-        let deadline = Instant::now() + time_given(&head.headers).saturating_sub(WAY_BACK);
-        let (message, stream) = if BOTH_WAYS.contains(&path.as_str()) {
+        let deadline = Instant::now() + requested_timeout(&head.headers).saturating_sub(RESPONSE_MARGIN);
+        let (message, stream) = if BIDI_METHODS.contains(&path.as_str()) {
             (Bytes::new(), Some(body))
         } else {
             let whole = Limited::new(body, MAX_MESSAGE + PREFIX_BYTES).collect();
@@ -71,14 +71,15 @@ impl Call {
                     return Err(Box::new(too_large().status(language).into_http()));
                 }
                 _ => {
-                    return Err(Box::new(not_now("the request did not arrive").status(language).into_http()));
+                    return Err(Box::new(
+                        unavailable("the request did not arrive").status(language).into_http(),
+                    ));
                 }
             }
         };
         let effect = PATHS.iter().find(|(known, _)| *known == path).map(|(_, effect)| *effect);
-        let meta =
-            (effect == Some(Effect::Mutates)).then(|| unframed::<Identified>(&message)?.meta).flatten();
-        let named = meta.map_or(1, |meta| meta.attempt.max(1));
+        let meta = (effect == Some(Effect::Mutates)).then(|| unframed::<WithMeta>(&message)?.meta).flatten();
+        let caller_attempt = meta.map_or(1, |meta| meta.attempt.max(1));
         Ok(Self {
             path,
             headers: head.headers,
@@ -88,32 +89,32 @@ impl Call {
             effect,
             language,
             deadline,
-            attempt: named,
-            named,
+            attempt: caller_attempt,
+            caller_attempt,
         })
     }
 
     /// Records that an attempt ended with an unknown outcome. For a mutation, this increments the attempt
     /// number.
-    pub fn doubt(&mut self) {
+    pub fn mark_unknown(&mut self) {
         if self.effect == Some(Effect::Mutates) {
             self.attempt = self.attempt.saturating_add(1);
         }
     }
 
     /// Returns true if an attempt made by this server may have taken effect.
-    pub const fn is_doubtful(&self) -> bool {
-        self.attempt > self.named
+    pub const fn may_have_applied(&self) -> bool {
+        self.attempt > self.caller_attempt
     }
 
     /// Returns true if any earlier attempt, by this server or by the caller, may have taken effect.
-    pub const fn is_repeated(&self) -> bool {
+    pub const fn is_retry(&self) -> bool {
         self.attempt > 1
     }
 
     /// Returns true if the request stream has been consumed, so that the call cannot be retried.
-    pub fn is_spent(&self) -> bool {
-        BOTH_WAYS.contains(&self.path.as_str()) && self.stream.lock().is_none()
+    pub fn is_consumed(&self) -> bool {
+        BIDI_METHODS.contains(&self.path.as_str()) && self.stream.lock().is_none()
     }
 
     /// Returns the caller's headers with the timeout set to the remaining time. A streaming call keeps its
@@ -132,13 +133,13 @@ impl Call {
         if let Some(stream) = self.stream.lock().take() {
             return stream;
         }
-        if !self.is_doubtful() {
+        if !self.may_have_applied() {
             return Body::new(Full::new(self.message.clone()));
         }
         // Protobuf merges concatenated messages field by field, so appending sets the attempt number for any
         // method.
         let meta = v1::RequestMeta { attempt: self.attempt, ..Default::default() };
-        let later = Identified { meta: Some(meta) }.encode_to_vec();
+        let later = WithMeta { meta: Some(meta) }.encode_to_vec();
         Body::new(Full::new(prefixed(&[self.message.get(PREFIX_BYTES..).unwrap_or_default(), &later])))
     }
 
@@ -157,7 +158,7 @@ impl Call {
     /// Builds the error response for the call. If an attempt may have taken effect, the outcome is always
     /// reported as "unknown".
     pub fn fail(&self, failure: &Failure) -> Response<Body> {
-        if self.is_doubtful() {
+        if self.may_have_applied() {
             return Failure::Unknown { reason: failure.reason().to_owned() }
                 .status(self.language)
                 .into_http();
@@ -167,17 +168,17 @@ impl Call {
 }
 
 /// The fully buffered response of a unary method.
-pub struct Answer {
+pub struct UnaryResponse {
     pub head: http::response::Parts,
     pub message: Bytes,
     trailers: Option<HeaderMap>,
 }
 
-impl Answer {
+impl UnaryResponse {
     /// Buffers a response. Returns `None` if it was truncated or exceeds the clients' size limit.
     pub async fn read(response: Response<Body>) -> Option<Self> {
         let (head, body) = response.into_parts();
-        let whole = Limited::new(body, ANSWER_BYTES_MAX).collect().await.ok()?;
+        let whole = Limited::new(body, RESPONSE_BYTES_MAX).collect().await.ok()?;
         let trailers = whole.trailers().cloned();
         let ended = trailers.is_some() || head.headers.contains_key(Status::GRPC_STATUS);
         ended.then(|| Self { head, message: whole.to_bytes(), trailers })
@@ -197,7 +198,7 @@ pub fn problem_of(headers: &HeaderMap) -> Option<Problem> {
 }
 
 /// Returns a "not applied" failure, which the caller may retry almost immediately.
-pub fn not_now(detail: &str) -> Failure {
+pub fn unavailable(detail: &str) -> Failure {
     Failure::not_applied("NO_LEADER", Duration::from_millis(25), detail)
 }
 
@@ -211,10 +212,10 @@ fn too_large() -> Failure {
 }
 
 pub fn language_of(headers: &HeaderMap) -> Language {
-    Language::of_header(headers.get(header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes))
+    Language::from_header(headers.get(header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes))
 }
 
-fn time_given(headers: &HeaderMap) -> Duration {
+fn requested_timeout(headers: &HeaderMap) -> Duration {
     okno_api::middleware::deadline_of(headers, DEADLINE_DEFAULT).min(DEADLINE_MAX)
 }
 
@@ -270,9 +271,9 @@ mod tests {
         let mut request =
             v1::TakeTicketRequest { meta: Some(meta), office: "tikhaya".into(), ..Default::default() };
         let mut call = call(v1::TakeTicketRequest::PATH, framed(&request)).await.expect("a call");
-        let code = |call: &Call| problem_of(call.fail(&not_now("")).headers()).expect("no result").code;
+        let code = |call: &Call| problem_of(call.fail(&unavailable("")).headers()).expect("no result").code;
         assert_eq!(code(&call), Code::Unavailable);
-        call.doubt();
+        call.mark_unknown();
         let sent = call.body().collect().await.expect("a body").to_bytes();
         request.meta.as_mut().expect("given above").attempt = 2;
         assert_eq!(unframed(&sent), Some(request));
@@ -283,8 +284,8 @@ mod tests {
     async fn a_read_is_never_in_doubt_and_no_message_is_held_beyond_the_bound() {
         let path = v1::GetCaseRequest::PATH;
         let mut read = call(path, framed(&v1::GetCaseRequest::default())).await.expect("a call");
-        read.doubt();
-        assert!(!read.is_doubtful());
+        read.mark_unknown();
+        assert!(!read.may_have_applied());
         let refused = call(path, vec![0; MAX_MESSAGE + 6].into()).await.err().expect("too large");
         assert_eq!(problem_of(refused.headers()).expect("no result").reason, "MESSAGE_TOO_LARGE");
     }

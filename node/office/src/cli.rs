@@ -3,13 +3,13 @@
 
 use crate::{
     join, ops,
-    serve::{self, End},
+    serve::{self, ExitReason},
     settings::{SETTINGS_PATH, Settings},
 };
 use anyhow::{Context as _, Result, bail};
 use clap::{CommandFactory, Parser, Subcommand};
 use okno_infra::{
-    chain,
+    error_chain,
     settings::{Override, SettingsError, load_as},
 };
 use okno_sealed::RecoveryCode;
@@ -22,7 +22,7 @@ use std::{
 
 const REFUSED: u8 = 1;
 const USAGE: u8 = 2;
-const TOO_LONG: u8 = 75;
+const OFFLINE_TOO_LONG: u8 = 75;
 
 #[derive(Debug, Parser)]
 #[command(name = "okno-office", version = okno_program::version::text())]
@@ -76,7 +76,7 @@ pub fn run() -> ExitCode {
         command => match load(&cli) {
             Ok(settings) => with_settings(command.as_ref(), &settings),
             Err(error) => {
-                eprintln!("okno-office: {}", chain(&error));
+                eprintln!("okno-office: {}", error_chain(&error));
                 return ExitCode::from(USAGE);
             }
         },
@@ -93,18 +93,24 @@ fn load(cli: &Cli) -> Result<Settings, SettingsError> {
 }
 
 fn with_settings(command: Option<&Command>, settings: &Settings) -> Result<ExitCode> {
-    leave_no_dumps().context("switching core dumps off")?;
+    disable_core_dumps().context("switching core dumps off")?;
     match command {
         Some(Command::Check) => check(settings)?,
         Some(Command::Join { code }) => {
-            let (generation, recovery) = at_the_cluster(settings, join::join(settings, code))?;
+            let (generation, recovery) = run_online(settings, join::join(settings, code))?;
             println!("This machine is generation {generation} of the office {}.", settings.office.code);
-            show(&recovery);
+            print_recovery_code(&recovery);
         }
-        Some(Command::NewRecoveryCode) => show(&at_the_cluster(settings, join::new_code(settings))?),
-        Some(Command::Unlock) => print!("{}", running(settings, "/unlock", Some(&typed()?))?),
-        Some(Command::Status) => print!("{}", running(settings, "/status", None)?),
-        _ if serve::run(settings)? == End::TooLong => return Ok(ExitCode::from(TOO_LONG)),
+        Some(Command::NewRecoveryCode) => {
+            print_recovery_code(&run_online(settings, join::new_code(settings))?)
+        }
+        Some(Command::Unlock) => {
+            print!("{}", call_server(settings, "/unlock", Some(&read_recovery_code()?))?)
+        }
+        Some(Command::Status) => print!("{}", call_server(settings, "/status", None)?),
+        _ if serve::run(settings)? == ExitReason::OfflineTooLong => {
+            return Ok(ExitCode::from(OFFLINE_TOO_LONG));
+        }
         _ => {}
     }
     Ok(ExitCode::SUCCESS)
@@ -112,7 +118,7 @@ fn with_settings(command: Option<&Command>, settings: &Settings) -> Result<ExitC
 
 /// Disables core dumps, which would write the key and personal data to disk unencrypted.
 #[allow(unsafe_code)]
-fn leave_no_dumps() -> io::Result<()> {
+fn disable_core_dumps() -> io::Result<()> {
     let none = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
     // SAFETY: setrlimit gets a pointer to a struct that outlives the call, and prctl gets no pointer. Both
     // are needed, because dumps that are piped to a program ignore the limit.
@@ -139,9 +145,9 @@ fn check(settings: &Settings) -> Result<()> {
     Ok(())
 }
 
-fn at_the_cluster<T>(settings: &Settings, work: impl Future<Output = Result<T>>) -> Result<T> {
-    is_own_directory(&settings.office.data_dir, user())?;
-    if let Err(detail) = settings.is_own_certificate() {
+fn run_online<T>(settings: &Settings, work: impl Future<Output = Result<T>>) -> Result<T> {
+    check_owner(&settings.office.data_dir, user())?;
+    if let Err(detail) = settings.check_certificate() {
         bail!("cluster.tls: {detail}");
     }
     tokio::runtime::Builder::new_current_thread().enable_all().build()?.block_on(work)
@@ -155,7 +161,7 @@ fn user() -> u32 {
 
 /// Fails if the directory belongs to another user. The service could not read files that a different user,
 /// even root, writes there.
-fn is_own_directory(directory: &Path, user: u32) -> Result<()> {
+fn check_owner(directory: &Path, user: u32) -> Result<()> {
     match directory.metadata().map(|found| found.uid()) {
         Ok(owner) if owner != user => bail!(
             "{} belongs to another user (uid {owner}), who could not read what this command writes. \
@@ -166,27 +172,27 @@ fn is_own_directory(directory: &Path, user: u32) -> Result<()> {
     }
 }
 
-fn show(recovery: &RecoveryCode) {
+fn print_recovery_code(recovery: &RecoveryCode) {
     println!(
         "Its recovery code opens the disk when the machine starts without its line. It is shown only now:"
     );
     println!("write it down, and keep it in the office's safe, away from the machine.");
-    println!("{}", *recovery.written());
+    println!("{}", *recovery.formatted());
 }
 
-fn typed() -> Result<String> {
+fn read_recovery_code() -> Result<String> {
     if io::stdin().is_terminal() {
         eprint!("Recovery code: ");
     }
     let mut line = String::new();
-    io::stdin().lock().take(ops::TYPED_BYTES_MAX as u64).read_line(&mut line).context("reading the code")?;
+    io::stdin().lock().take(ops::BODY_BYTES_MAX as u64).read_line(&mut line).context("reading the code")?;
     Ok(line)
 }
 
-fn running(settings: &Settings, path: &str, body: Option<&str>) -> Result<String> {
+fn call_server(settings: &Settings, path: &str, body: Option<&str>) -> Result<String> {
     let listen = settings.ops.listen;
-    let answer = ops::ask(listen, path, body);
-    match answer
+    let response = ops::send_request(listen, path, body);
+    match response
         .with_context(|| format!("the program does not answer at {listen} (ops.listen); does it run?"))?
     {
         (true, text) => Ok(text),
@@ -202,9 +208,9 @@ mod tests {
     fn a_directory_of_another_user_is_refused() {
         let directory = std::env::temp_dir();
         let owner = directory.metadata().unwrap().uid();
-        assert!(is_own_directory(&directory, owner).is_ok());
-        assert!(is_own_directory(&directory, owner ^ 1).unwrap_err().to_string().contains("runuser"));
-        assert!(is_own_directory(&directory.join("not/made/yet"), owner ^ 1).is_ok());
+        assert!(check_owner(&directory, owner).is_ok());
+        assert!(check_owner(&directory, owner ^ 1).unwrap_err().to_string().contains("runuser"));
+        assert!(check_owner(&directory.join("not/made/yet"), owner ^ 1).is_ok());
     }
 
     #[test]

@@ -3,17 +3,17 @@
 
 use crate::{
     exchange::Exchange,
-    report::{Report, State},
+    report::{ServerStatus, State},
     services::Services,
 };
 use anyhow::Result;
-use okno_api::offline::handle::Shared;
+use okno_api::offline::handle::OfficeHandle;
 use okno_backoff::Backoff;
-use okno_domain::office_sync::Verdict;
+use okno_domain::office_sync::PassStatus;
 use okno_infra::systemd;
 use okno_runtime::office::Frame;
-use okno_sealed::Machine;
-use okno_web::OfficeNews;
+use okno_sealed::ServerIdentity;
+use okno_web::OfficeStatus;
 use sd_notify::NotifyState;
 use std::{
     convert::Infallible,
@@ -28,65 +28,66 @@ use tokio::{
 const TICK: Duration = Duration::from_millis(100);
 /// The minimum interval between sync requests after a response without changes. The next two apply after a
 /// failed request, and to a retired server with nothing left to sync.
-const IDLE: Duration = Duration::from_millis(15);
-const UNANSWERED: Duration = Duration::from_millis(250);
-const ADMITTED: Duration = Duration::from_secs(1);
+const IDLE_DELAY: Duration = Duration::from_millis(15);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
+const ADMITTED_DELAY: Duration = Duration::from_secs(1);
 /// The maximum backoff after refusals. Each refusal adds a line to a node's security log.
-const REFUSED_MAX: Duration = Duration::from_secs(5);
+const BACKOFF_MAX: Duration = Duration::from_secs(5);
 /// The maximum interval between updates of the office's time to the pages.
-const NEWS_EVERY: Duration = Duration::from_secs(30);
+const NEWS_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Sends sync requests forever. Fails only if the server's identity file cannot be written.
-pub async fn ask(
-    shared: &Shared,
+pub async fn sync(
+    shared: &OfficeHandle,
     mut exchange: Exchange,
-    machine: &mut Machine,
-    report: &watch::Sender<Report>,
+    server: &mut ServerIdentity,
+    report: &watch::Sender<ServerStatus>,
 ) -> Result<Infallible> {
-    let mut backoff = Backoff::new(UNANSWERED, REFUSED_MAX);
+    let mut backoff = Backoff::new(RETRY_DELAY, BACKOFF_MAX);
     loop {
-        let ask = shared.with(|office, now| office.ask(now)).await;
+        let sync = shared.with(|office, now| office.next_request(now)).await;
         let began = Instant::now();
-        let said = match exchange.ask(ask).await {
-            Ok(said) => said,
-            Err(none) => {
-                if !none.refused {
+        let response = match exchange.request(sync).await {
+            Ok(response) => response,
+            Err(error) => {
+                if !error.refused {
                     backoff.reset();
                 }
                 let pause = backoff.next_delay();
                 report.send_modify(|report| {
                     if report.trouble.is_empty() {
-                        tracing::warn!(trouble = none.why, "the cluster is not heard");
+                        tracing::warn!(trouble = error.why, "the cluster is not heard");
                     }
-                    report.trouble = none.why;
+                    report.trouble = error.why;
                 });
                 sleep_until(began + pause).await;
                 continue;
             }
         };
         backoff.reset();
-        let (verdict, news) = (said.standing.verdict, said.frame.as_ref().is_some_and(Frame::is_news));
-        if verdict == Verdict::InCharge {
-            machine.confirm_start()?;
+        let (verdict, news) =
+            (response.standing.verdict, response.frame.as_ref().is_some_and(Frame::has_changes));
+        if verdict == PassStatus::InCharge {
+            server.confirm_start()?;
         }
-        let untold = shared
+        let unsynced = shared
             .with(|office, now| {
-                office.heard(said, now)?;
+                office.on_response(response, now)?;
                 // Time spent on the local disk must not count as silence on the link.
-                office.hears(Shared::now());
-                Ok(office.status(now)?.untold)
+                office.on_bytes(OfficeHandle::now());
+                Ok(office.status(now)?.unsynced)
             })
             .await;
         report.send_modify(|report| {
-            (report.admitted, report.trouble) = (verdict == Verdict::Admitted, String::new())
+            (report.admitted, report.trouble) = (verdict == PassStatus::Admitted, String::new())
         });
         let pause = match verdict {
-            Verdict::InCharge if news => Duration::ZERO,
-            Verdict::InCharge => IDLE,
-            Verdict::Admitted if untold > 0 => IDLE,
-            Verdict::Unattached => UNANSWERED,
-            Verdict::Admitted => ADMITTED,
-            Verdict::Fenced => REFUSED_MAX,
+            PassStatus::InCharge if news => Duration::ZERO,
+            PassStatus::InCharge => IDLE_DELAY,
+            PassStatus::Admitted if unsynced > 0 => IDLE_DELAY,
+            PassStatus::Unattached => RETRY_DELAY,
+            PassStatus::Admitted => ADMITTED_DELAY,
+            PassStatus::Fenced => BACKOFF_MAX,
         };
         sleep_until(began + pause).await;
     }
@@ -95,40 +96,40 @@ pub async fn ask(
 /// Advances the office's clock and publishes its status, forever. It also feeds systemd's watchdog, since
 /// each iteration proves that the store responds.
 pub async fn tick(
-    shared: &Shared,
+    shared: &OfficeHandle,
     services: &Services,
     arriving: &AtomicBool,
-    report: &watch::Sender<Report>,
-    news: &watch::Sender<OfficeNews>,
+    report: &watch::Sender<ServerStatus>,
+    news: &watch::Sender<OfficeStatus>,
 ) -> Infallible {
     let mut ticks = interval(TICK);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut told_at, mut fed_at, mut said) = (Instant::now(), Instant::now(), None);
+    let (mut published_at, mut fed_at, mut response) = (Instant::now(), Instant::now(), None);
     loop {
         ticks.tick().await;
-        let hears = arriving.swap(false, Relaxed);
+        let receiving = arriving.swap(false, Relaxed);
         let (status, now_ms) = shared
             .with(move |office, now| {
-                if hears {
-                    office.hears(now);
+                if receiving {
+                    office.on_bytes(now);
                 }
                 office.tick(now)?;
                 Ok((office.status(now)?, office.time(now)))
             })
             .await;
-        report.send_modify(|report| report.take(&status, services.files_waiting()));
+        report.send_modify(|report| report.update(&status, services.pending_file_count()));
         let report = report.borrow().clone();
-        let (Ok(words) | Err(words)) = report.health();
-        if report.state != State::Waiting && said.replace(words) != Some(words) {
-            tracing::info!(untold = report.untold, files = report.files, "the office's machine: {words}");
-            systemd::notify(&[NotifyState::Status(words)]);
+        let (Ok(message) | Err(message)) = report.health();
+        if report.state != State::Waiting && response.replace(message) != Some(message) {
+            tracing::info!(untold = report.untold, files = report.files, "the office's machine: {message}");
+            systemd::notify(&[NotifyState::Status(message)]);
         }
-        news.send_if_modified(|told| {
+        news.send_if_modified(|published| {
             let fresh = report.news(now_ms);
-            let due =
-                told_at.elapsed() >= NEWS_EVERY || *told != OfficeNews { now: told.now, ..fresh.clone() };
+            let due = published_at.elapsed() >= NEWS_INTERVAL
+                || *published != OfficeStatus { now: published.now, ..fresh.clone() };
             if due {
-                (*told, told_at) = (fresh, Instant::now());
+                (*published, published_at) = (fresh, Instant::now());
             }
             due
         });

@@ -3,7 +3,7 @@
 
 use crate::switch::Switch;
 use hyper_util::rt::TokioIo;
-use okno_infra::tls::{self, ListenerBounds, Side, watch};
+use okno_infra::tls::{self, ListenerLimits, Side, watch};
 use std::{io, sync::Arc, time::Duration};
 use tokio::{io::duplex, net::TcpListener, sync::mpsc};
 use tokio_stream::wrappers::ReceiverStream;
@@ -17,9 +17,9 @@ const STREAM_BYTES: u32 = 256 * 1024;
 const WINDOW_BYTES: u32 = 16 * 1024 * 1024;
 /// The deadline of a page's calls. After it, the page reports that the cluster does not respond rather than
 /// keep the user waiting.
-const CALL_WITHIN: Duration = Duration::from_secs(12);
-const BOUNDS: ListenerBounds =
-    ListenerBounds { connections_max: 128, handshakes_max: 16, handshake_timeout: Duration::from_secs(5) };
+const CALL_TIMEOUT: Duration = Duration::from_secs(12);
+const BOUNDS: ListenerLimits =
+    ListenerLimits { connections_max: 128, handshakes_max: 16, handshake_timeout: Duration::from_secs(5) };
 const STREAMS_MAX: u32 = 256;
 const PING: Duration = Duration::from_secs(20);
 
@@ -49,7 +49,7 @@ pub fn for_pages(switch: Switch, stop: CancellationToken) -> okno_client::Client
         .initial_connection_window_size(WINDOW_BYTES)
         .connect_with_connector_lazy(connector);
     let mut settings = okno_client::Settings::new(Vec::new(), okno_client::TlsFiles::default());
-    settings.deadline = CALL_WITHIN;
+    settings.deadline = CALL_TIMEOUT;
     okno_client::Client::over(channel, settings)
 }
 

@@ -63,7 +63,7 @@ impl Lane {
 
 /// The reason why a request got no response.
 #[derive(Debug)]
-pub struct Broken {
+pub struct SendError {
     /// True if the node may have received the request.
     pub sent: bool,
     pub why: String,
@@ -71,12 +71,12 @@ pub struct Broken {
 
 struct Connection {
     sender: http2::SendRequest<Body>,
-    cut: CancellationToken,
+    abort: CancellationToken,
 }
 
 impl Connection {
     fn is_open(&self) -> bool {
-        !self.cut.is_cancelled() && !self.sender.is_closed()
+        !self.abort.is_cancelled() && !self.sender.is_closed()
     }
 }
 
@@ -86,7 +86,7 @@ pub struct Node {
     /// The id that the node last reported, or 0 if it is not known.
     pub id: AtomicU64,
     /// Cancelling this token aborts all connections opened so far.
-    cut: Mutex<CancellationToken>,
+    abort: Mutex<CancellationToken>,
     lanes: [tokio::sync::Mutex<Option<Connection>>; 3],
     bytes: Arc<Traffic>,
 }
@@ -104,8 +104,8 @@ impl Node {
     }
 
     /// Aborts all connections to this node.
-    pub fn cut(&self) {
-        std::mem::take(&mut *self.cut.lock()).cancel();
+    pub fn abort(&self) {
+        std::mem::take(&mut *self.abort.lock()).cancel();
     }
 
     /// Returns true if the lane has an open connection, so that a request needs no handshake.
@@ -114,11 +114,15 @@ impl Node {
         held.is_ok_and(|connection| connection.as_ref().is_some_and(Connection::is_open))
     }
 
-    async fn dial(&self) -> io::Result<(Wire, CancellationToken)> {
-        let cut = self.cut.lock().clone();
-        let stream = cut.run_until_cancelled(self.connector.connect()).await.ok_or_else(was_cut)??;
-        let wire = Wire { stream, cut: Box::pin(cut.clone().cancelled_owned()), bytes: self.bytes.clone() };
-        Ok((wire, cut))
+    async fn dial(&self) -> io::Result<(AbortableStream, CancellationToken)> {
+        let abort = self.abort.lock().clone();
+        let stream = abort.run_until_cancelled(self.connector.connect()).await.ok_or_else(aborted)??;
+        let wire = AbortableStream {
+            stream,
+            abort: Box::pin(abort.clone().cancelled_owned()),
+            bytes: self.bytes.clone(),
+        };
+        Ok((wire, abort))
     }
 
     /// Returns the lane's connection, opening it if necessary. Connecting takes at most 1.5 s.
@@ -127,7 +131,7 @@ impl Node {
         if let Some(connection) = held.as_ref().filter(|connection| connection.is_open()) {
             return Ok(connection.sender.clone());
         }
-        let (wire, cut) = self.dial().await?;
+        let (wire, abort) = self.dial().await?;
         let (stream, all) = lane.windows();
         let mut builder = http2::Builder::new(TokioExecutor::new());
         builder
@@ -141,7 +145,7 @@ impl Node {
         let (sender, running) = builder.handshake(TokioIo::new(wire)).await.map_err(io::Error::other)?;
         // Connection errors reach the requests that use the connection.
         tokio::spawn(running);
-        *held = Some(Connection { sender: sender.clone(), cut });
+        *held = Some(Connection { sender: sender.clone(), abort });
         Ok(sender)
     }
 
@@ -152,14 +156,14 @@ impl Node {
         path: &str,
         headers: http::HeaderMap,
         body: Body,
-    ) -> Result<http::Response<Incoming>, Broken> {
+    ) -> Result<http::Response<Incoming>, SendError> {
         let uri = format!("https://{}{path}", self.address());
         let request = http::Request::post(uri).version(http::Version::HTTP_2).body(body);
-        let mut request = request.map_err(|error| Broken { sent: false, why: error.to_string() })?;
+        let mut request = request.map_err(|error| SendError { sent: false, why: error.to_string() })?;
         *request.headers_mut() = headers;
-        sender.try_send_request(request).await.map_err(|mut error| Broken {
+        sender.try_send_request(request).await.map_err(|mut error| SendError {
             sent: error.take_message().is_none(),
-            why: okno_infra::chain(&error.into_error()),
+            why: okno_infra::error_chain(&error.into_error()),
         })
     }
 }
@@ -169,9 +173,9 @@ pub struct Nodes {
     pub all: Vec<Node>,
     /// The index of the node that answered the last sync request, or `None` if no node responds. Proxied
     /// calls go to this node.
-    pub heard: watch::Sender<Option<usize>>,
+    pub active: watch::Sender<Option<usize>>,
     /// The time at which the exchange last received data.
-    heard_at: Mutex<Instant>,
+    received_at: Mutex<Instant>,
     pub bytes: Arc<Traffic>,
 }
 
@@ -187,7 +191,7 @@ impl Nodes {
                     &settings.cluster.name,
                 )?,
                 id: AtomicU64::new(0),
-                cut: Mutex::default(),
+                abort: Mutex::default(),
                 lanes: Default::default(),
                 bytes: bytes.clone(),
             })
@@ -195,28 +199,28 @@ impl Nodes {
         let all = settings.cluster.nodes.iter().map(node).collect::<Result<_, _>>()?;
         Ok(Arc::new(Self {
             all,
-            heard: watch::Sender::new(None),
-            heard_at: Mutex::new(Instant::now()),
+            active: watch::Sender::new(None),
+            received_at: Mutex::new(Instant::now()),
             bytes,
         }))
     }
 
     /// Returns the node that answers sync requests, waiting until there is one.
-    pub async fn answering(&self) -> &Node {
-        let heard = self.heard.subscribe().wait_for(Option::is_some).await.map(|place| *place);
+    pub async fn wait_active(&self) -> &Node {
+        let active = self.active.subscribe().wait_for(Option::is_some).await.map(|index| *index);
         // `self` owns the sender, so the wait cannot fail.
-        &self.all[heard.ok().flatten().unwrap_or_default()]
+        &self.all[active.ok().flatten().unwrap_or_default()]
     }
 
     /// Records that the exchange has received part of a response.
-    pub fn note_bytes(&self) {
-        *self.heard_at.lock() = Instant::now();
+    pub fn record_activity(&self) {
+        *self.received_at.lock() = Instant::now();
     }
 
     /// Waits until sync responses are on time, which shows that the link's queue is short enough for the next
     /// piece of a file.
-    pub async fn room(&self) {
-        while self.heard_at.lock().elapsed() > LATE_AFTER {
+    pub async fn wait_for_capacity(&self) {
+        while self.received_at.lock().elapsed() > LATE_AFTER {
             tokio::time::sleep(Duration::from_millis(25)).await;
         }
     }
@@ -227,8 +231,8 @@ impl Nodes {
         let connector = tower::service_fn(move |_: http::Uri| {
             let nodes = nodes.clone();
             async move {
-                let heard = *nodes.heard.borrow();
-                let (wire, _) = nodes.all[heard.ok_or_else(was_cut)?].dial().await?;
+                let active = *nodes.active.borrow();
+                let (wire, _) = nodes.all[active.ok_or_else(aborted)?].dial().await?;
                 Ok::<_, io::Error>(TokioIo::new(wire))
             }
         });
@@ -240,30 +244,30 @@ impl Nodes {
     }
 }
 
-fn was_cut() -> io::Error {
+fn aborted() -> io::Error {
     io::Error::new(io::ErrorKind::ConnectionAborted, "the node has fallen silent")
 }
 
 /// A TLS stream that can be aborted through a token, and that counts its traffic.
-struct Wire {
+struct AbortableStream {
     stream: TlsStream<TcpStream>,
-    cut: Pin<Box<WaitForCancellationFutureOwned>>,
+    abort: Pin<Box<WaitForCancellationFutureOwned>>,
     bytes: Arc<Traffic>,
 }
 
-impl Wire {
+impl AbortableStream {
     fn open(&mut self, context: &mut Context<'_>) -> io::Result<Pin<&mut TlsStream<TcpStream>>> {
-        if self.cut.as_mut().poll(context).is_ready() {
+        if self.abort.as_mut().poll(context).is_ready() {
             // Discard unsent data, so that it does not occupy the link when the link recovers.
             #[allow(deprecated, reason = "a linger of zero never blocks")]
             let _ = self.stream.get_ref().0.set_linger(Some(Duration::ZERO));
-            return Err(was_cut());
+            return Err(aborted());
         }
         Ok(Pin::new(&mut self.stream))
     }
 }
 
-impl AsyncRead for Wire {
+impl AsyncRead for AbortableStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -276,7 +280,7 @@ impl AsyncRead for Wire {
     }
 }
 
-impl AsyncWrite for Wire {
+impl AsyncWrite for AbortableStream {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,

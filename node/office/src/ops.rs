@@ -2,9 +2,9 @@
 //! `okno-office unlock`.
 
 use crate::{
-    locked::Door,
+    locked::Unlocker,
     nodes::Traffic,
-    report::{Report, State as OfficeState},
+    report::{ServerStatus, State as OfficeState},
 };
 use axum::{
     Router,
@@ -24,17 +24,17 @@ use std::{
 use tokio::sync::watch;
 
 /// The size limit of a request body, in bytes. It fits a recovery code however it was typed.
-pub const TYPED_BYTES_MAX: usize = 1024;
+pub const BODY_BYTES_MAX: usize = 1024;
 /// How long a command waits for the server's response. Opening the store after a power cut can be slow.
-const ANSWER_WITHIN: Duration = Duration::from_secs(300);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(300);
 
 /// The state that the handlers of the operations port share.
 pub struct Ops {
-    pub listens: IpAddr,
-    pub report: watch::Receiver<Report>,
+    pub listen_ip: IpAddr,
+    pub report: watch::Receiver<ServerStatus>,
     pub registry: Registry,
     pub bytes: Arc<Traffic>,
-    pub door: Door,
+    pub unlocker: Unlocker,
 }
 
 pub fn router(ops: Ops) -> Router {
@@ -43,7 +43,7 @@ pub fn router(ops: Ops) -> Router {
         .route("/metrics", get(metrics))
         .route("/health", get(health))
         .route("/unlock", post(unlock))
-        .layer(DefaultBodyLimit::max(TYPED_BYTES_MAX))
+        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
         .with_state(Arc::new(ops))
 }
 
@@ -69,7 +69,7 @@ async fn metrics(State(ops): State<Arc<Ops>>) -> impl IntoResponse {
         let _ = writeln!(text, "okno_office_state{{state=\"{name}\"}} {}", u8::from(state == report.state));
     }
     let since = report.alone_since_ms.map_or(0, |ms| ms.unsigned_abs() / 1_000);
-    let figures = [
+    let link_metrics = [
         ("ready", "1 if the office is ready to work offline", report.ready.into()),
         ("line_up", "1 while the cluster responds", report.line_up.into()),
         ("sent_bytes_total", "Bytes sent to the cluster, without TLS and TCP", ops.bytes.sent.load(Relaxed)),
@@ -79,14 +79,16 @@ async fn metrics(State(ops): State<Arc<Ops>>) -> impl IntoResponse {
             ops.bytes.received.load(Relaxed),
         ),
     ];
-    let of_the_disk = [
+    let store_metrics = [
         ("alone_since_seconds", "Start of the offline period, in Unix time; 0 if online", since),
         ("untold_entries", "Journal entries not yet synced to the cluster", report.untold),
         ("unsent_files", "Files not yet uploaded to the cluster", report.files),
         ("case_numbers", "Case numbers available for offline use", report.numbers),
         ("open_tasks", "Tasks awaiting manual resolution", report.tasks),
     ];
-    for (name, help, value) in figures.into_iter().chain(of_the_disk.into_iter().filter(|_| report.open)) {
+    for (name, help, value) in
+        link_metrics.into_iter().chain(store_metrics.into_iter().filter(|_| report.open))
+    {
         let (kind, name) =
             (if name.ends_with("_total") { "counter" } else { "gauge" }, format!("okno_office_{name}"));
         let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} {kind}\n{name} {value}");
@@ -98,25 +100,29 @@ async fn unlock(
     State(ops): State<Arc<Ops>>,
     ConnectInfo(Remote(peer)): ConnectInfo<Remote>,
     headers: HeaderMap,
-    typed: String,
+    code: String,
 ) -> (StatusCode, String) {
     let peer = peer.ip().to_canonical();
     // Reject browsers on this host: they send `Origin`, and the command does not.
-    if !(peer.is_loopback() || peer == ops.listens) || headers.contains_key(header::ORIGIN) {
+    if !(peer.is_loopback() || peer == ops.listen_ip) || headers.contains_key(header::ORIGIN) {
         return (
             StatusCode::FORBIDDEN,
             "a recovery code is taken from `okno-office unlock` on this machine\n".into(),
         );
     }
-    match ops.door.knock(typed).await {
+    match ops.unlocker.unlock(code).await {
         Ok(()) => (StatusCode::OK, "the disk is open\n".into()),
-        Err(shut) => (StatusCode::FORBIDDEN, format!("{}\n", shut.english())),
+        Err(error) => (StatusCode::FORBIDDEN, format!("{}\n", error.english())),
     }
 }
 
 /// Sends a request to the operations port at `listen`: a POST if there is a body, otherwise a GET. Returns
 /// whether the status was 200, and the response text.
-pub fn ask(mut listen: SocketAddr, path: &str, body: Option<&str>) -> anyhow::Result<(bool, String)> {
+pub fn send_request(
+    mut listen: SocketAddr,
+    path: &str,
+    body: Option<&str>,
+) -> anyhow::Result<(bool, String)> {
     if listen.ip().is_unspecified() {
         listen.set_ip(if listen.is_ipv4() { Ipv4Addr::LOCALHOST.into() } else { Ipv6Addr::LOCALHOST.into() });
     }
@@ -125,6 +131,6 @@ pub fn ask(mut listen: SocketAddr, path: &str, body: Option<&str>) -> anyhow::Re
     let request = request.body(body.unwrap_or_default().to_owned().into())?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     let response =
-        runtime.block_on(okno_http::Client::plain(listen).fetch(request, ANSWER_WITHIN, 64 * 1024))?;
+        runtime.block_on(okno_http::Client::plain(listen).fetch(request, RESPONSE_TIMEOUT, 64 * 1024))?;
     Ok((response.status() == StatusCode::OK, String::from_utf8_lossy(response.body()).into_owned()))
 }

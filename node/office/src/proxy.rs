@@ -1,8 +1,8 @@
 //! Proxies calls to the active node, with the office server's pass (its credential) attached.
 
 use crate::{
-    call::{Answer, Call, framed, unframed},
-    nodes::{Broken, Lane, Nodes},
+    call::{Call, UnaryResponse, framed, unframed},
+    nodes::{Lane, Nodes, SendError},
 };
 use http::{HeaderValue, Response};
 use http_body_util::Full;
@@ -20,27 +20,27 @@ use tonic::body::Body;
 
 pub const FILE_CONTENT: &str = "/okno.v1.FileService/GetFileContent";
 /// The minimum size of an upload slice, the part of an upload that is in flight at one time. The size is
-/// halved or doubled so that a slice takes about [`SLICE_TAKES`], which bounds how long it delays sync
+/// halved or doubled so that a slice takes about [`SLICE_TIME`], which bounds how long it delays sync
 /// requests and commands.
 const SLICE_MIN: usize = 8 * 1024;
 const SLICE_MAX: usize = 256 * 1024;
-const SLICE_TAKES: Duration = Duration::from_millis(400);
+const SLICE_TIME: Duration = Duration::from_millis(400);
 
 /// A node's response to a proxied call, either buffered or streaming.
-pub enum Passed {
-    Whole(Answer),
+pub enum Proxied {
+    Unary(UnaryResponse),
     Stream(Response<Body>),
 }
 
 /// Forwards calls to the cluster, and paces uploads so that they do not saturate the link.
-pub struct Passing {
+pub struct Proxy {
     pub nodes: Arc<Nodes>,
     pass: HeaderValue,
     /// The size of the next upload slice. The lock is held while a slice is sent, so only one is in flight.
     slice: Mutex<usize>,
 }
 
-impl Passing {
+impl Proxy {
     pub fn new(nodes: Arc<Nodes>, pass: HeaderValue) -> Self {
         Self { nodes, pass, slice: Mutex::new(SLICE_MIN) }
     }
@@ -48,17 +48,17 @@ impl Passing {
     /// Makes one attempt at a call, first waiting for an active node. Returns `None` if the connection fails.
     /// `sent` records whether a node may have received the request, and is valid even if the future is
     /// dropped.
-    pub async fn pass(&self, call: &Call, sent: &AtomicBool) -> Option<Passed> {
+    pub async fn pass(&self, call: &Call, sent: &AtomicBool) -> Option<Proxied> {
         if call.path == v1::UploadPieceRequest::PATH
             && let Some(piece) = unframed(&call.message)
         {
-            return self.upload(call, piece, sent).await.map(Passed::Whole);
+            return self.upload(call, piece, sent).await.map(Proxied::Unary);
         }
         let bulky = [FILE_CONTENT, v1::GetPictureRequest::PATH].contains(&call.path.as_str());
         let response = self.send(call, if bulky { Lane::Files } else { Lane::Calls }, None, sent).await?;
         match call.effect {
-            Some(_) => Answer::read(response).await.map(Passed::Whole),
-            None => Some(Passed::Stream(response)),
+            Some(_) => UnaryResponse::read(response).await.map(Proxied::Unary),
+            None => Some(Proxied::Stream(response)),
         }
     }
 
@@ -69,10 +69,10 @@ impl Passing {
         body: Option<Body>,
         sent: &AtomicBool,
     ) -> Option<Response<Body>> {
-        let node = self.nodes.answering().await;
+        let node = self.nodes.wait_active().await;
         let answered = async {
             let sender =
-                node.open(lane).await.map_err(|error| Broken { sent: false, why: error.to_string() })?;
+                node.open(lane).await.map_err(|error| SendError { sent: false, why: error.to_string() })?;
             let mut headers = call.headers();
             headers.insert(metadata::PASS, self.pass.clone());
             sent.store(true, Relaxed);
@@ -90,11 +90,16 @@ impl Passing {
 
     /// Uploads a piece in slices, with one slice in flight across all uploads. Data that the node already has
     /// is skipped.
-    async fn upload(&self, call: &Call, piece: v1::UploadPieceRequest, sent: &AtomicBool) -> Option<Answer> {
+    async fn upload(
+        &self,
+        call: &Call,
+        piece: v1::UploadPieceRequest,
+        sent: &AtomicBool,
+    ) -> Option<UnaryResponse> {
         let mut from = 0;
         loop {
             let mut size = self.slice.lock().await;
-            self.nodes.room().await;
+            self.nodes.wait_for_capacity().await;
             let to = piece.data.len().min(from + *size);
             let slice = v1::UploadPieceRequest {
                 upload: piece.upload.clone(),
@@ -103,18 +108,18 @@ impl Passing {
             };
             let began = Instant::now();
             let body = Body::new(Full::new(framed(&slice)));
-            let answer = Answer::read(self.send(call, Lane::Files, Some(body), sent).await?).await?;
-            if began.elapsed() > SLICE_TAKES {
+            let reply = UnaryResponse::read(self.send(call, Lane::Files, Some(body), sent).await?).await?;
+            if began.elapsed() > SLICE_TIME {
                 *size = (*size / 2).max(SLICE_MIN);
-            } else if began.elapsed() < SLICE_TAKES / 2 && to - from == *size {
+            } else if began.elapsed() < SLICE_TIME / 2 && to - from == *size {
                 *size = (*size * 2).min(SLICE_MAX);
             }
-            let received = unframed::<v1::UploadPieceResponse>(&answer.message).map(|taken| taken.received);
+            let received = unframed::<v1::UploadPieceResponse>(&reply.message).map(|taken| taken.received);
             let next =
                 received.and_then(|received| usize::try_from(received.checked_sub(piece.offset)?).ok());
             match next {
                 Some(next) if (to..piece.data.len()).contains(&next) => from = next,
-                _ => return Some(answer),
+                _ => return Some(reply),
             }
         }
     }

@@ -1,7 +1,7 @@
 //! The status of the office server, as reported to `/status`, the metrics and the pages.
 
 use okno_runtime::office::{Route, Status};
-use okno_web::OfficeNews;
+use okno_web::OfficeStatus;
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::time::{Duration, SystemTime};
@@ -34,7 +34,7 @@ impl State {
 /// The status that `/status` returns. It contains no personal data. The counts are meaningless until the
 /// store is unlocked.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
-pub struct Report {
+pub struct ServerStatus {
     pub office: String,
     pub generation: u64,
     pub state: State,
@@ -61,28 +61,28 @@ pub struct Report {
     pub trouble: String,
 }
 
-impl Report {
-    pub fn take(&mut self, status: &Status, files: u64) {
+impl ServerStatus {
+    pub fn update(&mut self, status: &Status, files: u64) {
         self.state = match status.route {
             Route::Cluster => State::Linked,
-            Route::Here => State::Alone,
+            Route::Local => State::Alone,
             Route::Wait => State::Waiting,
             Route::Fenced => State::Fenced,
-            Route::TooLong => State::TooLong,
+            Route::OfflineTooLong => State::TooLong,
         };
         (self.open, self.ready, self.line_up, self.outdated) =
-            (true, status.ready, status.line_up, status.outdated);
-        (self.untold, self.things, self.files) = (status.untold, status.things, files);
+            (true, status.ready, status.link_up, status.outdated);
+        (self.untold, self.things, self.files) = (status.unsynced, status.actions, files);
         (self.numbers, self.tasks) = (status.numbers, status.tasks_open.into());
-        self.alone_since_ms = status.alone_since_ms;
+        self.alone_since_ms = status.offline_since_ms;
     }
 
-    /// Returns the JSON for `/status`, with the text of [`Self::health`] as `says`. While the store is
+    /// Returns the JSON for `/status`, with the text of [`Self::health`] as `message`. While the store is
     /// locked, the counts are null: they are unknown, and a 0 would suggest that the disk can be wiped.
     pub fn json(&self) -> Value {
         let mut json = json!(self);
-        let (Ok(says) | Err(says)) = self.health();
-        json["says"] = says.into();
+        let (Ok(message) | Err(message)) = self.health();
+        json["says"] = message.into();
         if !self.open {
             for count in ["untold", "things", "files", "numbers", "tasks"] {
                 json[count] = Value::Null;
@@ -92,19 +92,19 @@ impl Report {
     }
 
     /// Returns the status for the pages. `now_ms` is the time on the office's clock.
-    pub fn news(&self, now_ms: i64) -> OfficeNews {
+    pub fn news(&self, now_ms: i64) -> OfficeStatus {
         let time = |ms: i64| SystemTime::UNIX_EPOCH + Duration::from_millis(ms.max(0).unsigned_abs());
-        OfficeNews {
+        OfficeStatus {
             office: self.office.clone(),
-            alone_since: self.alone_since_ms.map(time),
+            offline_since: self.alone_since_ms.map(time),
             now: Some(time(now_ms)),
-            line_up: self.line_up,
-            things: self.things,
+            link_up: self.line_up,
+            pending_actions: self.things,
             files: self.files,
             numbers: self.numbers,
             tasks: self.tasks,
             fenced: self.state == State::Fenced,
-            too_long: self.state == State::TooLong,
+            offline_too_long: self.state == State::TooLong,
         }
     }
 
@@ -133,11 +133,11 @@ mod tests {
 
     #[test]
     fn only_an_open_disk_has_counts_and_may_be_wiped() {
-        let wiped = |report: &Report| report.json()["says"].to_string().contains("may be wiped");
-        let shut = Report { state: State::Fenced, admitted: true, ..Report::default() };
-        assert!(shut.json()["untold"].is_null() && shut.json()["files"].is_null() && !wiped(&shut));
-        let open = Report { open: true, ..shut };
+        let wiped = |report: &ServerStatus| report.json()["says"].to_string().contains("may be wiped");
+        let locked = ServerStatus { state: State::Fenced, admitted: true, ..ServerStatus::default() };
+        assert!(locked.json()["untold"].is_null() && locked.json()["files"].is_null() && !wiped(&locked));
+        let open = ServerStatus { open: true, ..locked };
         assert!(open.json()["untold"] == 0 && wiped(&open));
-        assert!(!wiped(&Report { files: 1, ..open }));
+        assert!(!wiped(&ServerStatus { files: 1, ..open }));
     }
 }

@@ -3,21 +3,21 @@
 use crate::{
     exchange::Exchange,
     link, listeners,
-    locked::{self, Door, Knock, Opened},
+    locked::{self, UnlockRequest, Unlocked, Unlocker},
     nodes::Nodes,
     ops::{self, Ops},
-    proxy::Passing,
-    report::{Report, State},
-    services::{Parts, Services},
+    proxy::Proxy,
+    report::{ServerStatus, State},
+    services::{Services, ServicesConfig},
     settings::Settings,
     switch::Switch,
 };
 use anyhow::{Context as _, Result, anyhow, bail};
-use okno_api::offline::{handle::Shared, pass::pass_header};
+use okno_api::offline::{handle::OfficeHandle, pass::pass_header};
 use okno_infra::{logs, panics, systemd, tls::Side};
 use okno_runtime::office::SILENT_MS;
-use okno_sealed::Machine;
-use okno_web::OfficeNews;
+use okno_sealed::ServerIdentity;
+use okno_web::OfficeStatus;
 use prometheus::{IntCounterVec, Opts, Registry};
 use sd_notify::NotifyState;
 use std::{io, net::SocketAddr, sync::Arc, time::Duration};
@@ -40,18 +40,18 @@ const DRAIN: Duration = Duration::from_secs(3);
 /// It drops the key unless it syncs within this time.
 const GRACE: Duration = Duration::from_secs(30);
 /// How long the exit is delayed, so that open pages can display its reason.
-const LAST_WORD: Duration = Duration::from_secs(2);
+const EXIT_DELAY: Duration = Duration::from_secs(2);
 
 /// The reason for an exit without an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum End {
-    Asked,
+pub enum ExitReason {
+    Signal,
     /// The server has been offline for ten days. Exiting drops the key from memory.
-    TooLong,
+    OfflineTooLong,
 }
 
 /// Runs the office server until it receives a stop signal or has been offline for too long.
-pub fn run(settings: &Settings) -> Result<End> {
+pub fn run(settings: &Settings) -> Result<ExitReason> {
     let _logs = logs::install(&settings.log).map_err(|detail| anyhow!(detail))?;
     panics::install();
     for finding in settings.findings() {
@@ -82,10 +82,10 @@ fn bind(key: &str, address: SocketAddr) -> Result<std::net::TcpListener> {
 }
 
 /// The parts of the server that exist from startup, before the store is unlocked.
-struct Program<'a> {
+struct OfficeServer<'a> {
     settings: &'a Settings,
     nodes: Arc<Nodes>,
-    report: watch::Sender<Report>,
+    report: watch::Sender<ServerStatus>,
     registry: Registry,
     web: Option<std::net::TcpListener>,
     clients: Option<(std::net::TcpListener, Arc<Side>)>,
@@ -95,35 +95,35 @@ struct Program<'a> {
     listeners: TaskTracker,
 }
 
-async fn serve(settings: &Settings) -> Result<End> {
+async fn serve(settings: &Settings) -> Result<ExitReason> {
     // Install the handlers first, so that a signal during startup is not lost.
     let mut terminate = signal(SignalKind::terminate()).context("watching SIGTERM")?;
     let mut interrupt = signal(SignalKind::interrupt()).context("watching SIGINT")?;
     let _hang_up = signal(SignalKind::hangup()).context("watching SIGHUP")?;
     let (office, directory) = (&settings.office.code, &settings.office.data_dir);
-    let mut machine = Machine::load(directory)?;
+    let mut machine = ServerIdentity::load(directory)?;
     if machine.office() != office {
         bail!("office.code: {} holds the data of {}, not of {office}", directory.display(), machine.office());
     }
     let nodes = Nodes::new(settings).context("cluster.tls")?;
-    settings.is_own_certificate().map_err(|detail| anyhow!("cluster.tls: {detail}"))?;
+    settings.check_certificate().map_err(|detail| anyhow!("cluster.tls: {detail}"))?;
     machine.begin_start()?;
     let clients = |address| -> Result<_> {
         let side = Side::load(
             "clients",
             &settings.cluster.name,
-            settings.clients.tls.as_of_a_node(),
+            settings.clients.tls.to_tls_section(),
             Arc::default(),
         )?;
         Ok((bind("clients.listen", address)?, side))
     };
-    let program = Program {
+    let program = OfficeServer {
         settings,
         nodes,
-        report: watch::Sender::new(Report {
+        report: watch::Sender::new(ServerStatus {
             office: office.clone(),
             generation: machine.generation(),
-            ..Report::default()
+            ..ServerStatus::default()
         }),
         registry: Registry::new(),
         web: settings.web.listen.map(|address| bind("web.listen", address)).transpose()?,
@@ -132,17 +132,17 @@ async fn serve(settings: &Settings) -> Result<End> {
         stop: CancellationToken::new(),
         listeners: TaskTracker::new(),
     };
-    let (knock, knocks) = mpsc::channel(1);
-    let door = || Door::new(knock.clone(), program.report.subscribe());
-    let ops = program.serve_ops(door())?;
+    let (unlock_tx, unlock_rx) = mpsc::channel(1);
+    let unlocker = || Unlocker::new(unlock_tx.clone(), program.report.subscribe());
+    let ops = program.serve_ops(unlocker())?;
     tracing::info!(office, generation = machine.generation(), start = machine.starts(), "started, locked");
     systemd::notify(&[NotifyState::Ready, NotifyState::Status("locked")]);
     let work = async {
         let mut exchange = Exchange::new(program.nodes.clone());
-        let opened = program.locked(&mut machine, &mut exchange, door(), knocks).await?;
+        let opened = program.locked(&mut machine, &mut exchange, unlocker(), unlock_rx).await?;
         program.open(opened, &mut machine, exchange).await
     };
-    let asked = async {
+    let signalled = async {
         tokio::select! { _ = terminate.recv() => {}, _ = interrupt.recv() => {} }
         systemd::notify(&[NotifyState::Stopping]);
         program.stop_listeners.cancel();
@@ -153,31 +153,31 @@ async fn serve(settings: &Settings) -> Result<End> {
     };
     let end = tokio::select! {
         end = work => end,
-        () = asked => Ok(End::Asked),
+        () = signalled => Ok(ExitReason::Signal),
     };
     program.stop.cancel();
     if end.is_err() {
         // Dropping the status sender reports the failure to anyone who has just submitted a recovery code.
-        let Program { report, stop_listeners, listeners, .. } = program;
+        let OfficeServer { report, stop_listeners, listeners, .. } = program;
         drop(report);
         stop_listeners.cancel();
         listeners.close();
-        let _ = timeout(LAST_WORD, async { tokio::join!(ops, listeners.wait()) }).await;
+        let _ = timeout(EXIT_DELAY, async { tokio::join!(ops, listeners.wait()) }).await;
     }
     tracing::info!("stopped");
     end
 }
 
-impl Program<'_> {
-    fn serve_ops(&self, door: Door) -> Result<JoinHandle<io::Result<()>>> {
+impl OfficeServer<'_> {
+    fn serve_ops(&self, unlocker: Unlocker) -> Result<JoinHandle<io::Result<()>>> {
         let listen = self.settings.ops.listen;
         let socket = TcpListener::from_std(bind("ops.listen", listen)?)?;
         let router = ops::router(Ops {
-            listens: listen.ip(),
+            listen_ip: listen.ip(),
             report: self.report.subscribe(),
             registry: self.registry.clone(),
             bytes: self.nodes.bytes.clone(),
-            door,
+            unlocker,
         });
         // Use the page server's listener, because it limits the number of connections.
         Ok(tokio::spawn(okno_web::listen(None, router, socket, self.stop.clone().cancelled_owned())?))
@@ -190,15 +190,15 @@ impl Program<'_> {
     /// Serves the lock notice until the store is unlocked.
     async fn locked(
         &self,
-        machine: &mut Machine,
+        machine: &mut ServerIdentity,
         exchange: &mut Exchange,
-        door: Door,
-        knocks: mpsc::Receiver<Knock>,
-    ) -> Result<Opened> {
+        unlocker: Unlocker,
+        unlock_rx: mpsc::Receiver<UnlockRequest>,
+    ) -> Result<Unlocked> {
         let unlocked = self.stop_listeners.child_token();
         if let Some(socket) = self.web_socket()? {
-            let tls = okno_api::web::of_web(&self.settings.web).tls;
-            let router = locked::page::router(door, self.report.subscribe());
+            let tls = okno_api::web::server_settings(&self.settings.web).tls;
+            let router = locked::page::router(unlocker, self.report.subscribe());
             let served = okno_web::listen(tls, router, socket, unlocked.clone().cancelled_owned());
             self.listeners.spawn(served.context("web.certificate")?);
         }
@@ -210,17 +210,22 @@ impl Program<'_> {
             }
         };
         tokio::select! {
-            opened = locked::open(machine, &self.settings.office.data_dir, exchange, knocks, &self.report) => opened,
+            opened = locked::open(machine, &self.settings.office.data_dir, exchange, unlock_rx, &self.report) => opened,
             never = alive => never,
         }
     }
 
-    async fn open(&self, opened: Opened, machine: &mut Machine, exchange: Exchange) -> Result<End> {
-        let Opened { mut office, keys, by_cluster } = opened;
+    async fn open(
+        &self,
+        opened: Unlocked,
+        machine: &mut ServerIdentity,
+        exchange: Exchange,
+    ) -> Result<ExitReason> {
+        let Unlocked { mut office, keys, by_cluster } = opened;
         // Time spent opening the store must not count as silence on the link.
-        office.hears(Shared::now());
-        let (shared, pass) = (Shared::new(office), locked::pass_of(machine));
-        let services = Services::start(Parts {
+        office.on_bytes(OfficeHandle::now());
+        let (shared, pass) = (OfficeHandle::new(office), locked::pass_of(machine));
+        let services = Services::start(ServicesConfig {
             shared: shared.clone(),
             cluster: self.settings.cluster.name.clone(),
             data_dir: self.settings.office.data_dir.clone(),
@@ -236,18 +241,18 @@ impl Program<'_> {
         );
         let calls = IntCounterVec::new(calls, &["way"])?;
         self.registry.register(Box::new(calls.clone()))?;
-        let passing = Passing::new(self.nodes.clone(), pass_header(&pass));
-        let switch = Switch::new(shared.clone(), services.clone(), passing, self.report.subscribe(), calls);
-        let (carrier, channel) = (services.clone(), self.nodes.channel());
-        tokio::spawn(async move { carrier.carry(channel, pass).await });
-        let (news, arriving) = (watch::Sender::new(OfficeNews::default()), exchange.arriving.clone());
+        let proxy = Proxy::new(self.nodes.clone(), pass_header(&pass));
+        let switch = Switch::new(shared.clone(), services.clone(), proxy, self.report.subscribe(), calls);
+        let (uploader, channel) = (services.clone(), self.nodes.channel());
+        tokio::spawn(async move { uploader.run_uploads(channel, pass).await });
+        let (news, arriving) = (watch::Sender::new(OfficeStatus::default()), exchange.arriving.clone());
         let (failed, mut failure) = mpsc::channel(1);
         let serving = async {
             let mut report = self.report.subscribe();
             // A server that the cluster unlocked may have been retired. Wait for a sync response before
             // accepting calls.
-            let heard = report.wait_for(|report| report.open && (report.line_up || !by_cluster));
-            drop(timeout(Duration::from_millis(SILENT_MS), heard).await);
+            let synced = report.wait_for(|report| report.open && (report.line_up || !by_cluster));
+            drop(timeout(Duration::from_millis(SILENT_MS), synced).await);
             self.serve_calls(switch, news.subscribe(), failed)?;
             if by_cluster {
                 drop(
@@ -257,12 +262,12 @@ impl Program<'_> {
             }
             loop {
                 drop(report.wait_for(|report| report.open && report.state == State::TooLong).await?);
-                sleep(LAST_WORD).await;
+                sleep(EXIT_DELAY).await;
                 if report.borrow().state == State::TooLong {
                     tracing::error!(
                         "alone for ten days: the key is dropped, and the next start waits for the cluster"
                     );
-                    return Ok(End::TooLong);
+                    return Ok(ExitReason::OfflineTooLong);
                 }
             }
         };
@@ -271,7 +276,7 @@ impl Program<'_> {
             // Without pages nobody can work, and nothing would report it. Exit so that the server is
             // restarted.
             Some(error) = failure.recv() => Err(error).context("pages are not served any more"),
-            failed = link::ask(&shared, exchange, machine, &self.report) => failed.map(|never| match never {}),
+            failed = link::sync(&shared, exchange, machine, &self.report) => failed.map(|never| match never {}),
             never = link::tick(&shared, &services, &arriving, &self.report, &news) => match never {},
         }
     }
@@ -279,7 +284,7 @@ impl Program<'_> {
     fn serve_calls(
         &self,
         switch: Switch,
-        news: watch::Receiver<OfficeNews>,
+        news: watch::Receiver<OfficeStatus>,
         failed: mpsc::Sender<io::Error>,
     ) -> Result<()> {
         if let Some((socket, side)) = &self.clients {
@@ -287,7 +292,8 @@ impl Program<'_> {
             self.listeners.spawn(listeners::for_clients(switch.clone(), socket, side.clone(), stop));
         }
         let Some(socket) = self.web_socket()? else { return Ok(()) };
-        let web = okno_web::Settings { office: Some(news), ..okno_api::web::of_web(&self.settings.web) };
+        let web =
+            okno_web::Settings { office: Some(news), ..okno_api::web::server_settings(&self.settings.web) };
         let client = listeners::for_pages(switch, self.stop.clone());
         let served = okno_web::serve(web, client, socket, self.stop_listeners.clone().cancelled_owned());
         self.listeners.spawn(async move {

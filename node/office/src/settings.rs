@@ -4,13 +4,13 @@
 use okno_api::web::settings::WebSection;
 use okno_client::TlsFiles;
 use okno_infra::{
-    chain,
+    error_chain,
     identity::{Caller, Kind, check_cluster_name},
     logs::LogSection,
     tls::{Finding, Material, TlsSection},
 };
 use okno_pki::files;
-use okno_settings::{Wrong, section};
+use okno_settings::{InvalidSetting, section};
 use std::{net::SocketAddr, path::PathBuf};
 
 /// The default path of the settings file on an installed server.
@@ -38,19 +38,20 @@ section! {
         nodes: Vec<String> = Vec::new();
         tls: OwnSection = OwnSection::default();
     }
-    check = reachable;
+    check = check_cluster;
 }
 
-fn reachable(cluster: &ClusterSection) -> Result<(), Wrong> {
-    check_cluster_name(&cluster.name).map_err(|detail| Wrong::new("name", detail))?;
+fn check_cluster(cluster: &ClusterSection) -> Result<(), InvalidSetting> {
+    check_cluster_name(&cluster.name).map_err(|detail| InvalidSetting::new("name", detail))?;
     if !(1..=NODES_MAX).contains(&cluster.nodes.len()) {
         let detail = format!("required: 1 to {NODES_MAX} addresses, such as [\"node1.example:7400\"]");
-        return Err(Wrong::new("nodes", detail));
+        return Err(InvalidSetting::new("nodes", detail));
     }
     match cluster.nodes.iter().find(|node| okno_client::parse_endpoint(node).is_err()) {
-        Some(node) => {
-            Err(Wrong::new("nodes", format!("{node:?} is not host:port, such as node1.example:7400")))
-        }
+        Some(node) => Err(InvalidSetting::new(
+            "nodes",
+            format!("{node:?} is not host:port, such as node1.example:7400"),
+        )),
         None => Ok(()),
     }
 }
@@ -66,17 +67,17 @@ section! {
         /// Required. The private key of that certificate.
         key: PathBuf = PathBuf::new();
     }
-    check = all_files;
+    check = check_tls_files;
 }
 
-fn all_files(tls: &OwnSection) -> Result<(), Wrong> {
+fn check_tls_files(tls: &OwnSection) -> Result<(), InvalidSetting> {
     missing([&tls.ca, &tls.certificate, &tls.key]).map_or(Ok(()), Err)
 }
 
-fn missing(paths: [&PathBuf; 3]) -> Option<Wrong> {
+fn missing(paths: [&PathBuf; 3]) -> Option<InvalidSetting> {
     let mut named = ["ca", "certificate", "key"].into_iter().zip(paths);
     let (key, _) = named.find(|(_, path)| path.as_os_str().is_empty())?;
-    Some(Wrong::new(key, "required: path of a PEM file"))
+    Some(InvalidSetting::new(key, "required: path of a PEM file"))
 }
 
 section! {
@@ -87,12 +88,15 @@ section! {
         /// The directory for the office's encrypted data.
         data_dir: PathBuf = PathBuf::from("/var/lib/okno-office");
     }
-    check = some_office;
+    check = check_office;
 }
 
-fn some_office(office: &OfficeSection) -> Result<(), Wrong> {
+fn check_office(office: &OfficeSection) -> Result<(), InvalidSetting> {
     if office.code.is_empty() {
-        return Err(Wrong::new("code", "required: the office's code, as `oknoctl office list` shows it"));
+        return Err(InvalidSetting::new(
+            "code",
+            "required: the office's code, as `oknoctl office list` shows it",
+        ));
     }
     Ok(())
 }
@@ -105,13 +109,13 @@ section! {
         listen: Option<SocketAddr> = None;
         tls: ListenerSection = ListenerSection::default();
     }
-    check = no_plain_text;
+    check = check_clients;
 }
 
-fn no_plain_text(clients: &ClientsSection) -> Result<(), Wrong> {
+fn check_clients(clients: &ClientsSection) -> Result<(), InvalidSetting> {
     let tls = &clients.tls;
-    let wrong = clients.listen.and_then(|_| missing([&tls.ca, &tls.certificate, &tls.key]));
-    wrong.map_or(Ok(()), |wrong| Err(wrong.under("tls")))
+    let invalid = clients.listen.and_then(|_| missing([&tls.ca, &tls.certificate, &tls.key]));
+    invalid.map_or(Ok(()), |invalid| Err(invalid.under("tls")))
 }
 
 section! {
@@ -144,7 +148,7 @@ impl OwnSection {
 }
 
 impl ListenerSection {
-    pub(crate) fn as_of_a_node(&self) -> TlsSection {
+    pub(crate) fn to_tls_section(&self) -> TlsSection {
         let Self { ca, certificate, key, revocation_lists } = self.clone();
         TlsSection { ca, certificate, key, revocation_lists }
     }
@@ -161,7 +165,7 @@ impl Settings {
             ));
         }
         let own = self.cluster.tls.files();
-        match own.load().map_err(|error| chain(&error)).and_then(|_| self.is_own_certificate()) {
+        match own.load().map_err(|error| error_chain(&error)).and_then(|_| self.check_certificate()) {
             Ok(()) => found.extend(
                 own.remarks()
                     .into_iter()
@@ -170,27 +174,29 @@ impl Settings {
             Err(detail) => found.push(Finding::fault(format!("cluster.tls: {detail}"))),
         }
         if self.clients.listen.is_some()
-            && let Err(error) = Material::load("clients", &self.clients.tls.as_of_a_node())
+            && let Err(error) = Material::load("clients", &self.clients.tls.to_tls_section())
         {
-            found.push(Finding::fault(chain(&error)));
+            found.push(Finding::fault(error_chain(&error)));
         }
         found
     }
 
     /// Checks that the certificate belongs to the configured office. With another office's certificate, the
     /// server would receive that office's data.
-    pub(crate) fn is_own_certificate(&self) -> Result<(), String> {
+    pub(crate) fn check_certificate(&self) -> Result<(), String> {
         let path = &self.cluster.tls.certificate;
-        let told = |detail: String| format!("{}: {detail}", path.display());
-        let bytes = files::read(path).map_err(|error| told(error.to_string()))?;
-        let chain = files::certificates(&bytes).map_err(told)?;
-        let leaf = chain.first().ok_or_else(|| told("holds no certificate".to_owned()))?;
+        let with_path = |detail: String| format!("{}: {detail}", path.display());
+        let bytes = files::read(path).map_err(|error| with_path(error.to_string()))?;
+        let chain = files::certificates(&bytes).map_err(with_path)?;
+        let leaf = chain.first().ok_or_else(|| with_path("holds no certificate".to_owned()))?;
         let (name, code) = (&self.cluster.name, &self.office.code);
-        match Caller::of_certificate(leaf, name) {
+        match Caller::from_certificate(leaf, name) {
             Ok(caller) if caller.kind == Kind::Office && *caller.id == **code => Ok(()),
             _ => {
-                let claimed = okno_infra::identity::claimed(leaf);
-                Err(told(format!("expected a certificate of okno://{name}/office/{code}, found {claimed}")))
+                let claimed = okno_infra::identity::claimed_identity(leaf);
+                Err(with_path(format!(
+                    "expected a certificate of okno://{name}/office/{code}, found {claimed}"
+                )))
             }
         }
     }

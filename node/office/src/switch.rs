@@ -5,11 +5,11 @@
 //! ended, as "not applied", and their callers reopen them.
 
 use crate::{
-    call::{Answer, Call, language_of, not_now, problem_of},
+    call::{Call, UnaryResponse, language_of, problem_of, unavailable},
     nodes::Nodes,
-    proxy::{FILE_CONTENT, Passed, Passing},
-    report::{Report, State},
-    services::{Passage, Services, not_here, reads_the_world},
+    proxy::{FILE_CONTENT, Proxied, Proxy},
+    report::{ServerStatus, State},
+    services::{Routing, Services, is_declined, is_world_read},
 };
 use futures::{FutureExt, future::BoxFuture};
 use http::{HeaderMap, Request, Response};
@@ -17,7 +17,7 @@ use http_body::Frame;
 use http_body_util::{BodyExt, StreamBody};
 use okno_api::{
     failure::{Failure, Language},
-    offline::handle::Shared,
+    offline::handle::OfficeHandle,
 };
 use okno_client::Call as _;
 use okno_domain::{
@@ -49,19 +49,19 @@ use tower::ServiceExt;
 const CALLS_MAX: usize = 256;
 const HELD_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The delay before retrying a call whose route failed.
-const AGAIN_AFTER: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// The gRPC service behind the pages and the client listener. It routes each call to the cluster or to the
 /// local services.
 #[derive(Clone)]
-pub struct Switch(Arc<Ways>);
+pub struct Switch(Arc<SwitchInner>);
 
-struct Ways {
-    shared: Arc<Shared>,
+struct SwitchInner {
+    shared: Arc<OfficeHandle>,
     services: Services,
-    passing: Passing,
-    report: watch::Receiver<Report>,
-    room: Semaphore,
+    proxy: Proxy,
+    report: watch::Receiver<ServerStatus>,
+    call_permits: Semaphore,
     bytes: Semaphore,
     /// Counts calls by what answered them: the cluster, the replica while online, or the offline services.
     calls: IntCounterVec,
@@ -71,24 +71,24 @@ struct Ways {
 enum Outcome {
     Answered(Response<Body>),
     /// The cluster applied the call, but the office went offline before the change reached the replica.
-    Uncopied(Answer),
+    Unreplicated(UnaryResponse),
     Failed,
 }
 
 impl Switch {
     pub fn new(
-        shared: Arc<Shared>,
+        shared: Arc<OfficeHandle>,
         services: Services,
-        passing: Passing,
-        report: watch::Receiver<Report>,
+        proxy: Proxy,
+        report: watch::Receiver<ServerStatus>,
         calls: IntCounterVec,
     ) -> Self {
-        Self(Arc::new(Ways {
+        Self(Arc::new(SwitchInner {
             shared,
             services,
-            passing,
+            proxy,
             report,
-            room: Semaphore::new(CALLS_MAX),
+            call_permits: Semaphore::new(CALLS_MAX),
             bytes: Semaphore::new(HELD_BYTES_MAX),
             calls,
         }))
@@ -105,18 +105,18 @@ impl tower::Service<Request<Body>> for Switch {
     }
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
-        let ways = self.0.clone();
-        async move { Ok(ways.answer(request).await) }.boxed()
+        let inner = self.0.clone();
+        async move { Ok(inner.answer(request).await) }.boxed()
     }
 }
 
-impl Ways {
+impl SwitchInner {
     async fn answer(&self, request: Request<Body>) -> Response<Body> {
         let language = language_of(request.headers());
-        if let Some(failure) = stranger(&request) {
+        if let Some(failure) = reject_caller(&request) {
             return failure.status(language).into_http();
         }
-        let Ok(_place) = self.room.try_acquire() else {
+        let Ok(_place) = self.call_permits.try_acquire() else {
             return Failure::exhausted("OVERLOADED", "too many calls in the office")
                 .status(language)
                 .into_http();
@@ -129,49 +129,51 @@ impl Ways {
         else {
             return call.fail(&Failure::exhausted("OVERLOADED", "too many large calls in the office"));
         };
-        if let Some(answer) = self.of_the_copy(&call).await {
+        if let Some(answer) = self.try_replica(&call).await {
             return self.counted("copy", answer);
         }
-        let mut uncopied = None;
+        let mut unreplicated = None;
         loop {
             let Ok(route) =
-                timeout_at(call.deadline, until(&self.shared, |route| route != Route::Wait)).await
+                timeout_at(call.deadline, wait_for_route(&self.shared, |route| route != Route::Wait)).await
             else {
-                return call.fail(&not_now("the office is joining the cluster again"));
+                return call.fail(&unavailable("the office is joining the cluster again"));
             };
             match route {
-                Route::Cluster => match self.through(&mut call).await {
-                    Outcome::Answered(answer) => return self.counted("cluster", honest(&call, answer)),
-                    Outcome::Uncopied(answer) => {
-                        uncopied = Some(answer);
+                Route::Cluster => match self.call_cluster(&mut call).await {
+                    Outcome::Answered(answer) => {
+                        return self.counted("cluster", mask_if_unknown(&call, answer));
+                    }
+                    Outcome::Unreplicated(answer) => {
+                        unreplicated = Some(answer);
                         continue;
                     }
                     Outcome::Failed => {}
                 },
-                Route::Here => {
-                    let answer = self.here(&call).await;
-                    if !not_here(&answer) {
-                        return self.counted("here", settled(&call, answer, uncopied));
+                Route::Local => {
+                    let answer = self.call_local(&call).await;
+                    if !is_declined(&answer) {
+                        return self.counted("here", final_response(&call, answer, unreplicated));
                     }
                 }
                 Route::Fenced => return call.fail(&fenced()),
-                Route::TooLong => return call.fail(&too_long()),
+                Route::OfflineTooLong => return call.fail(&offline_too_long()),
                 Route::Wait => continue,
             }
-            if call.is_spent() || call.deadline <= tokio::time::Instant::now() + AGAIN_AFTER {
-                return call.fail(&not_now("the cluster does not answer"));
+            if call.is_consumed() || call.deadline <= tokio::time::Instant::now() + RETRY_DELAY {
+                return call.fail(&unavailable("the cluster does not answer"));
             }
             // Retry early if the route changes.
-            let _ = tokio::time::timeout(AGAIN_AFTER, until(&self.shared, |now| now != route)).await;
+            let _ = tokio::time::timeout(RETRY_DELAY, wait_for_route(&self.shared, |now| now != route)).await;
         }
     }
 
-    fn counted(&self, way: &str, answer: Response<Body>) -> Response<Body> {
-        self.calls.with_label_values(&[way]).inc();
+    fn counted(&self, source: &str, answer: Response<Body>) -> Response<Body> {
+        self.calls.with_label_values(&[source]).inc();
         answer
     }
 
-    async fn here(&self, call: &Call) -> Response<Body> {
+    async fn call_local(&self, call: &Call) -> Response<Body> {
         match self.services.clone().oneshot(call.request()).await {
             Ok(answer) => answer,
             Err(never) => match never {},
@@ -180,62 +182,62 @@ impl Ways {
 
     /// Answers a catalogue or directory read from the replica while the link is up, to save bandwidth.
     /// Returns `None` if the call must go to the cluster, which includes any local error.
-    async fn of_the_copy(&self, call: &Call) -> Option<Response<Body>> {
-        let fresh = |report: &Report| report.state == State::Linked && report.ready && report.line_up;
-        if !reads_the_world(&call.path) || !fresh(&self.report.borrow()) {
+    async fn try_replica(&self, call: &Call) -> Option<Response<Body>> {
+        let fresh = |report: &ServerStatus| report.state == State::Linked && report.ready && report.line_up;
+        if !is_world_read(&call.path) || !fresh(&self.report.borrow()) {
             return None;
         }
-        Some(self.here(call).await).filter(|answer| problem_of(answer.headers()).is_none())
+        Some(self.call_local(call).await).filter(|answer| problem_of(answer.headers()).is_none())
     }
 
-    async fn through(&self, call: &mut Call) -> Outcome {
+    async fn call_cluster(&self, call: &mut Call) -> Outcome {
         let headers = call.headers();
-        match timeout_at(call.deadline, self.services.passage(&call.path, &headers, &call.message)).await {
-            Ok(Passage::Cluster) => {}
-            Ok(Passage::Answered(answer)) => return Outcome::Answered(answer),
-            Ok(Passage::Here) => {
-                let answer = self.here(call).await;
-                return if not_here(&answer) { Outcome::Failed } else { Outcome::Answered(answer) };
+        match timeout_at(call.deadline, self.services.route_call(&call.path, &headers, &call.message)).await {
+            Ok(Routing::Cluster) => {}
+            Ok(Routing::Answered(answer)) => return Outcome::Answered(answer),
+            Ok(Routing::Local) => {
+                let answer = self.call_local(call).await;
+                return if is_declined(&answer) { Outcome::Failed } else { Outcome::Answered(answer) };
             }
-            Err(_) => return Outcome::Answered(call.fail(&not_now("its files are on their way"))),
+            Err(_) => return Outcome::Answered(call.fail(&unavailable("its files are on their way"))),
         }
         let sent = AtomicBool::new(false);
-        let passed = tokio::select! {
+        let proxied = tokio::select! {
             biased;
-            passed = timeout_at(call.deadline, self.passing.pass(call, &sent)) => passed.ok().flatten(),
-            _ = until(&self.shared, is_apart) => None,
+            passed = timeout_at(call.deadline, self.proxy.pass(call, &sent)) => passed.ok().flatten(),
+            _ = wait_for_route(&self.shared, is_disconnected) => None,
         };
-        let answer = match passed {
-            Some(Passed::Whole(answer)) => answer,
-            Some(Passed::Stream(stream)) if stream.headers().contains_key(Status::GRPC_STATUS) => {
+        let answer = match proxied {
+            Some(Proxied::Unary(answer)) => answer,
+            Some(Proxied::Stream(stream)) if stream.headers().contains_key(Status::GRPC_STATUS) => {
                 return Outcome::Answered(stream.map(|_| Body::empty()));
             }
-            Some(Passed::Stream(stream)) => {
-                let yields = (call.path == FILE_CONTENT).then(|| self.passing.nodes.clone());
+            Some(Proxied::Stream(stream)) => {
+                let throttle = (call.path == FILE_CONTENT).then(|| self.proxy.nodes.clone());
                 let (shared, language) = (self.shared.clone(), call.language);
-                return Outcome::Answered(stream.map(|body| while_linked(body, shared, yields, language)));
+                return Outcome::Answered(stream.map(|body| relay_stream(body, shared, throttle, language)));
             }
             None => {
                 if sent.load(Relaxed) {
-                    call.doubt();
+                    call.mark_unknown();
                 }
                 return Outcome::Failed;
             }
         };
         if call.path == v1::FinishUploadRequest::PATH {
-            self.services.uploaded(&answer.message).await;
+            self.services.record_upload(&answer.message).await;
         }
         let applied =
             answer.head.headers.get(metadata::APPLIED).and_then(|index| index.to_str().ok()?.parse().ok());
         let Some(index) = applied else { return Outcome::Answered(answer.into_response()) };
-        match timeout_at(call.deadline, self.copied(index)).await {
+        match timeout_at(call.deadline, self.replicated(index)).await {
             Ok(true) => Outcome::Answered(answer.into_response()),
             Ok(false) => {
-                call.doubt();
-                Outcome::Uncopied(answer)
+                call.mark_unknown();
+                Outcome::Unreplicated(answer)
             }
             Err(_) => {
-                call.doubt();
+                call.mark_unknown();
                 Outcome::Answered(call.fail(&Failure::DeadlineExceeded))
             }
         }
@@ -243,55 +245,63 @@ impl Ways {
 
     /// Waits until the replica has the cluster's changes up to `index`. Returns false if the office goes
     /// offline first.
-    async fn copied(&self, index: u64) -> bool {
+    async fn replicated(&self, index: u64) -> bool {
         let mut changes = self.shared.changes();
         loop {
             changes.mark_unchanged();
-            let (copied, route) =
-                self.shared.look(move |office, now| Ok((office.has_copied(index), office.route(now)))).await;
-            if copied || is_apart(route) || changes.changed().await.is_err() {
-                return copied;
+            let (replicated, route) = self
+                .shared
+                .read(move |office, now| Ok((office.has_replicated(index), office.route(now))))
+                .await;
+            if replicated || is_disconnected(route) || changes.changed().await.is_err() {
+                return replicated;
             }
         }
     }
 }
 
 /// Waits until the route satisfies `wanted`, and returns it.
-async fn until(shared: &Shared, wanted: impl Fn(Route) -> bool) -> Route {
+async fn wait_for_route(shared: &OfficeHandle, wanted: impl Fn(Route) -> bool) -> Route {
     let found = shared.changes().wait_for(|route| wanted(*route)).await.map(|route| *route);
     // The sender lives as long as `shared`.
     found.unwrap_or(Route::Wait)
 }
 
 /// Returns true if the route keeps calls from the cluster for more than a brief wait.
-const fn is_apart(route: Route) -> bool {
+const fn is_disconnected(route: Route) -> bool {
     !matches!(route, Route::Cluster | Route::Wait)
 }
 
 /// Relays a response stream from the cluster, ending it when its connection fails or the office goes offline.
-/// If `yields` is set, reading pauses while sync responses are late, and flow control then stops the node
+/// If `throttle` is set, reading pauses while sync responses are late, and flow control then stops the node
 /// from sending.
-fn while_linked(body: Body, shared: Arc<Shared>, yields: Option<Arc<Nodes>>, language: Language) -> Body {
+fn relay_stream(
+    body: Body,
+    shared: Arc<OfficeHandle>,
+    throttle: Option<Arc<Nodes>>,
+    language: Language,
+) -> Body {
     let frames = futures::stream::unfold(Some(body), move |body| {
-        let (shared, yields) = (shared.clone(), yields.clone());
+        let (shared, throttle) = (shared.clone(), throttle.clone());
         async move {
             let mut body = body?;
             let next = async {
-                if let Some(nodes) = yields {
-                    nodes.room().await;
+                if let Some(nodes) = throttle {
+                    nodes.wait_for_capacity().await;
                 }
                 body.frame().await
             };
             let frame = tokio::select! {
                 biased;
-                _ = until(&shared, is_apart) => None,
+                _ = wait_for_route(&shared, is_disconnected) => None,
                 frame = next => frame.and_then(Result::ok),
             };
             let frame = frame.unwrap_or_else(|| {
                 let mut trailers = HeaderMap::new();
                 // The status texts are our own, so they form valid headers.
-                let _ =
-                    not_now("the way to the cluster has changed").status(language).add_header(&mut trailers);
+                let _ = unavailable("the way to the cluster has changed")
+                    .status(language)
+                    .add_header(&mut trailers);
                 Frame::trailers(trailers)
             });
             let goes_on = frame.is_data().then_some(body);
@@ -303,10 +313,10 @@ fn while_linked(body: Body, shared: Arc<Shared>, yields: Option<Arc<Nodes>>, lan
 
 /// Turns a "not applied" or unauthenticated response into "unknown" if an earlier attempt may have taken
 /// effect. Such a response says nothing about that attempt.
-fn honest(call: &Call, answer: Response<Body>) -> Response<Body> {
-    let unjudged = [Code::Unavailable, Code::ResourceExhausted, Code::Unauthenticated];
-    let problem = call.is_doubtful().then(|| problem_of(answer.headers())).flatten();
-    match problem.filter(|problem| unjudged.contains(&problem.code)) {
+fn mask_if_unknown(call: &Call, answer: Response<Body>) -> Response<Body> {
+    let inconclusive = [Code::Unavailable, Code::ResourceExhausted, Code::Unauthenticated];
+    let problem = call.may_have_applied().then(|| problem_of(answer.headers())).flatten();
+    match problem.filter(|problem| inconclusive.contains(&problem.code)) {
         Some(problem) => call.fail(&Failure::Unknown { reason: problem.reason }),
         None => answer,
     }
@@ -314,9 +324,13 @@ fn honest(call: &Call, answer: Response<Body>) -> Response<Body> {
 
 /// Chooses the final response after a local attempt. If a retried call cannot be decided offline, the cluster
 /// may already have applied it: the result is then the cluster's response if there is one, or else "unknown".
-fn settled(call: &Call, answer: Response<Body>, uncopied: Option<Answer>) -> Response<Body> {
-    let problem = call.is_repeated().then(|| problem_of(answer.headers())).flatten();
-    match (problem, uncopied) {
+fn final_response(
+    call: &Call,
+    answer: Response<Body>,
+    unreplicated: Option<UnaryResponse>,
+) -> Response<Body> {
+    let problem = call.is_retry().then(|| problem_of(answer.headers())).flatten();
+    match (problem, unreplicated) {
         (Some(problem), Some(done))
             if problem.reason == LINE_NEEDED.code || problem.code == Code::NotFound =>
         {
@@ -325,13 +339,13 @@ fn settled(call: &Call, answer: Response<Body>, uncopied: Option<Answer>) -> Res
         (Some(problem), None) if problem.reason == LINE_NEEDED.code => {
             Failure::Unknown { reason: problem.reason }.status(call.language).into_http()
         }
-        _ => honest(call, answer),
+        _ => mask_if_unknown(call, answer),
     }
 }
 
 /// Returns the failure for a caller of the client listener that lacks a valid `web` certificate. The server's
 /// own pages connect in memory and are always accepted.
-fn stranger(request: &Request<Body>) -> Option<Failure> {
+fn reject_caller(request: &Request<Body>) -> Option<Failure> {
     match &request.extensions().get::<Arc<ConnectionInfo>>()?.caller {
         Ok(caller) if caller.kind == Kind::Web => None,
         Ok(_) => Some(Failure::refused(
@@ -348,7 +362,7 @@ fn fenced() -> Failure {
     Failure::Refused(okno_domain::refusal::refuse(OFFICE_MACHINE_FENCED))
 }
 
-fn too_long() -> Failure {
+fn offline_too_long() -> Failure {
     Failure::refused(
         RefusalClass::FailedPrecondition,
         LINE_NEEDED.code,

@@ -10,7 +10,9 @@ use okno_domain::{
     entity::Entity,
     time::{DAY_MS, MINUTE_MS, plus_days},
 };
-use okno_reports::{Fact, FactKind, Period, Question, Sight, Store, definition, store::Place};
+use okno_reports::{
+    Fact, FactKind, Period, ReportRequest, Store, Visibility, definition, store::JournalPosition,
+};
 use serde_json::json;
 use std::{error::Error, time::Instant};
 
@@ -28,7 +30,7 @@ const MIX: [(FactKind, u64); 13] = [
     (FactKind::Visit, 250),
     (FactKind::Consultation, 30),
     (FactKind::Complaint, 1),
-    (FactKind::Mark, 50),
+    (FactKind::Rating, 50),
 ];
 
 fn main() -> Result<(), Box<dyn Error>> {
@@ -64,7 +66,7 @@ fn main() -> Result<(), Box<dyn Error>> {
                 });
             }
         }
-        store.add(&facts, Place { index, ..Place::default() })?;
+        store.add(&facts, JournalPosition { index, ..JournalPosition::default() })?;
     }
     let (filled, view, catalogue) = (began.elapsed(), store.view(), Catalogue::empty(""));
     let (mut times, mut worst) = (serde_json::Map::new(), 0);
@@ -72,17 +74,17 @@ fn main() -> Result<(), Box<dyn Error>> {
         for by in ["", "office month", "officer", "service month"] {
             let group = report.grouping(&by.split_whitespace().map(str::to_owned).collect::<Vec<_>>());
             let group = group.map_err(|refusal| refusal.text_en)?;
-            let question = Question {
+            let question = ReportRequest {
                 report,
                 period,
                 group,
                 filters: Vec::new(),
-                sight: &Sight::All,
+                visibility: &Visibility::All,
                 catalogue: &catalogue,
                 plans: &[],
             };
             let began = Instant::now();
-            question.answer(&view)?;
+            question.compute(&view)?;
             let ms = u64::try_from(began.elapsed().as_millis())?;
             worst = worst.max(ms);
             times.insert(format!("{} {by}", report.code).trim().to_owned(), ms.into());

@@ -2,12 +2,12 @@
 //! cells select facts with the same code, so they cannot disagree.
 
 use crate::{
-    Definition, Error, Fact, FactKind, Period, Sight, View,
-    definition::{Measure, Source},
-    dimension::{Axis, Base, Dimension, Filter, Sieve},
-    error::told,
+    Definition, Error, Fact, FactKind, Period, View, Visibility,
+    definition::{FilteredMeasure, Source},
+    dimension::{Axis, Base, Dimension, Filter, Matcher},
+    error::refusal_at,
     formula,
-    measure::{Figure, How, Of, Unit, Which},
+    measure::{Aggregation, MeasureDef, Subset, Unit, ValueField},
     plan::{self, Plan},
     store::record::{self, Field, Names, Record},
 };
@@ -31,12 +31,12 @@ pub const ROWS_MAX: usize = 10_000;
 /// individual ratings.
 const RATERS_MIN: usize = 3;
 
-pub struct Question<'a> {
+pub struct ReportRequest<'a> {
     pub report: &'a Definition,
     pub period: Period,
     pub group: Vec<Dimension>,
     pub filters: Vec<Filter>,
-    pub sight: &'a Sight,
+    pub visibility: &'a Visibility,
     /// The catalogue, which maps each service to its authority.
     pub catalogue: &'a Catalogue,
     pub plans: &'a [Plan],
@@ -62,7 +62,7 @@ pub struct Row {
 
 /// One page of the facts behind a report cell.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Opened {
+pub struct DrillDown {
     /// The facts. For a measure that is not a count or a share, each comes with the value it contributes.
     pub facts: Vec<(Fact, Option<f64>)>,
     /// The total number of facts across all pages.
@@ -72,11 +72,11 @@ pub struct Opened {
 impl Period {
     /// Parses and validates a period as people type it. An empty `to` means today, and an empty `from` means
     /// the first day of the month of `to`.
-    pub fn typed(from: &str, to: &str, today: Date) -> Result<Self, Refusal> {
+    pub fn parse(from: &str, to: &str, today: Date) -> Result<Self, Refusal> {
         let day = |place: &str, text: &str, otherwise: Date| match text.trim() {
             "" => Ok(otherwise),
             text => typed::date(text).ok_or_else(|| {
-                told(
+                refusal_at(
                     FIELD_INVALID,
                     place,
                     "нужна дата, например 21.11.2026",
@@ -87,19 +87,24 @@ impl Period {
         let to = day("to", to, today)?;
         let period = Self { from: day("from", from, to.first_of_month())?, to };
         if period.to < period.from {
-            return Err(told(FIELD_INVALID, "to", "конец периода раньше его начала", "not before from"));
+            return Err(refusal_at(
+                FIELD_INVALID,
+                "to",
+                "конец периода раньше его начала",
+                "not before from",
+            ));
         }
-        let (days, most) = (period.days(), Self::DAYS_MAX);
-        if days > most {
+        let (days, limit) = (period.days(), Self::DAYS_MAX);
+        if days > limit {
             return Err(Refusal {
                 text_ru: format!(
-                    "Отчёт строится не больше чем за три года (дней: {most}, а запрошено {days}). Разбейте период на части"
+                    "Отчёт строится не больше чем за три года (дней: {limit}, а запрошено {days}). Разбейте период на части"
                 ),
-                ..told(
+                ..refusal_at(
                     REPORT_TOO_LARGE,
                     "period",
                     "",
-                    &format!("at most three years ({most} days), not {days}: ask for it in parts"),
+                    &format!("at most three years ({limit} days), not {days}: ask for it in parts"),
                 )
             });
         }
@@ -108,38 +113,53 @@ impl Period {
 }
 
 /// Computes the measures with the given codes over a period, for one office or for all.
-pub fn figures(
+pub fn measure_values(
     view: &View,
     catalogue: &Catalogue,
     period: Period,
     office: Option<&str>,
     codes: &[&str],
 ) -> Result<Vec<Option<f64>>, Error> {
-    let report = Definition::of_figures(codes)?;
+    let report = Definition::of_measures(codes)?;
     let filter =
         |office: &str| Filter { dimension: Dimension::of(Base::Office), keys: vec![office.to_owned()] };
     let (group, filters) = (Vec::new(), office.map(filter).into_iter().collect());
-    let question =
-        Question { report: &report, period, group, filters, sight: &Sight::All, catalogue, plans: &[] };
-    Ok(question.answer(view)?.total.cells)
+    let request = ReportRequest {
+        report: &report,
+        period,
+        group,
+        filters,
+        visibility: &Visibility::All,
+        catalogue,
+        plans: &[],
+    };
+    Ok(request.compute(view)?.total.cells)
 }
 
 /// Computes the measures with the given codes for every office that has facts, and their total, in one pass.
-pub fn figures_by_office(
+pub fn measure_values_by_office(
     view: &View,
     catalogue: &Catalogue,
     period: Period,
     codes: &[&str],
 ) -> Result<Table, Error> {
-    let report = Definition::of_figures(codes)?;
+    let report = Definition::of_measures(codes)?;
     let (group, filters) = (vec![Dimension::of(Base::Office)], Vec::new());
-    Question { report: &report, period, group, filters, sight: &Sight::All, catalogue, plans: &[] }
-        .answer(view)
+    ReportRequest {
+        report: &report,
+        period,
+        group,
+        filters,
+        visibility: &Visibility::All,
+        catalogue,
+        plans: &[],
+    }
+    .compute(view)
 }
 
 /// The running aggregate of one measure in one row.
 #[derive(Debug, Clone, Default)]
-struct Sum {
+struct Aggregate {
     count: u64,
     sum: i64,
     /// For a percentile: all values. For ratings: the journal indexes of the first few raters, to enforce
@@ -147,152 +167,161 @@ struct Sum {
     values: Vec<i64>,
 }
 
-impl Sum {
+impl Aggregate {
     fn merge(&mut self, other: &Self) {
         self.count += other.count;
         self.sum = self.sum.saturating_add(other.sum);
         self.values.extend(&other.values);
     }
 
-    fn within(&mut self, percent: u32) -> Option<i64> {
+    fn percentile(&mut self, percent: u32) -> Option<i64> {
         let place = (self.values.len() * percent as usize).div_ceil(100).checked_sub(1)?;
         Some(*self.values.select_nth_unstable(place).1)
     }
 
-    fn value(&mut self, figure: &Figure) -> Option<f64> {
-        let (count, unit) = (self.count as f64, figure.unit);
-        match figure.how {
-            How::Count => Some(count),
+    fn value(&mut self, def: &MeasureDef) -> Option<f64> {
+        let (count, unit) = (self.count as f64, def.unit);
+        match def.how {
+            Aggregation::Count => Some(count),
             _ if self.count == 0 => None,
-            _ if figure.kind == FactKind::Mark && BTreeSet::from_iter(&self.values).len() < RATERS_MIN => {
-                None
-            }
-            How::Share(_) => Some(100.0 * self.sum as f64 / count),
-            How::Average(_) if unit == Unit::Number => Some(self.sum as f64 / count),
+            _ if def.kind == FactKind::Rating && BTreeSet::from_iter(&self.values).len() < RATERS_MIN => None,
+            Aggregation::Share(_) => Some(100.0 * self.sum as f64 / count),
+            Aggregation::Average(_) if unit == Unit::Number => Some(self.sum as f64 / count),
             // Divide in whole milliseconds, to match the queue's statistics.
-            How::Average(_) => Some(unit.of(self.sum / i64::try_from(self.count).ok()?)),
-            How::Within(_, percent) => self.within(percent).map(|value| unit.of(value)),
-            How::Bucket(_, percent) => self.within(percent).map(|value| unit.of(upper_ms(bucket(value)))),
-            How::Plan => Some(self.sum as f64 / plan::PARTS as f64),
+            Aggregation::Average(_) => Some(unit.of(self.sum / i64::try_from(self.count).ok()?)),
+            Aggregation::Percentile(_, percent) => self.percentile(percent).map(|value| unit.of(value)),
+            Aggregation::Bucket(_, percent) => {
+                self.percentile(percent).map(|value| unit.of(upper_ms(bucket(value))))
+            }
+            Aggregation::Plan => Some(self.sum as f64 / plan::PARTS as f64),
         }
     }
 }
 
 /// Evaluates one measure against stored records during a pass.
-struct Counter<'a> {
-    figure: &'static Figure,
-    sieves: Vec<Sieve<'a>>,
+struct MeasureEvaluator<'a> {
+    def: &'static MeasureDef,
+    matchers: Vec<Matcher<'a>>,
     /// The interned number of the outcome that the measure selects, if it selects one.
     outcome: Option<u32>,
 }
 
-impl Counter<'_> {
+impl MeasureEvaluator<'_> {
     #[inline]
-    fn is(&self, which: Which, record: Record<'_>) -> bool {
+    fn is(&self, which: Subset, record: Record<'_>) -> bool {
         match which {
-            Which::All => true,
-            Which::Valued => record.value().is_some(),
-            Which::Good => record.good(),
-            Which::Bad => record.value().is_some() && !record.good(),
-            Which::Outcome(_) => Some(record.name(Field::Outcome)) == self.outcome,
-            Which::Quick => record.good() && record.second().is_some_and(|share| share <= 50),
+            Subset::All => true,
+            Subset::Valued => record.value().is_some(),
+            Subset::Good => record.good(),
+            Subset::Bad => record.value().is_some() && !record.good(),
+            Subset::Outcome(_) => Some(record.name(Field::Outcome)) == self.outcome,
+            Subset::Quick => record.good() && record.second().is_some_and(|share| share <= 50),
         }
     }
 
     /// Returns the value that a record contributes to the measure, or `None` if it does not count.
     #[inline]
     fn of(&mut self, record: Record<'_>) -> Option<i64> {
-        if !self.is(self.figure.among, record) || !self.sieves.iter_mut().all(|sieve| sieve.passes(record)) {
+        if !self.is(self.def.among, record)
+            || !self.matchers.iter_mut().all(|matcher| matcher.matches(record))
+        {
             return None;
         }
-        match self.figure.how {
-            How::Count => Some(1),
-            How::Share(which) => Some(i64::from(self.is(which, record))),
-            How::Average(Of::Second) | How::Within(Of::Second, _) | How::Bucket(Of::Second, _) => {
-                record.second()
-            }
-            How::Average(_) | How::Within(..) | How::Bucket(..) | How::Plan => record.value(),
+        match self.def.how {
+            Aggregation::Count => Some(1),
+            Aggregation::Share(which) => Some(i64::from(self.is(which, record))),
+            Aggregation::Average(ValueField::Second)
+            | Aggregation::Percentile(ValueField::Second, _)
+            | Aggregation::Bucket(ValueField::Second, _) => record.second(),
+            Aggregation::Average(_)
+            | Aggregation::Percentile(..)
+            | Aggregation::Bucket(..)
+            | Aggregation::Plan => record.value(),
         }
     }
 }
 
 /// The filters, groupings and measures of one request, prepared for scanning records.
-struct Pass<'a> {
-    sieves: Vec<Sieve<'a>>,
+struct Scan<'a> {
+    matchers: Vec<Matcher<'a>>,
     /// The caller's visibility filters. A record must pass at least one; if there are none, everything is
     /// visible.
-    sight: Vec<Sieve<'a>>,
+    visibility: Vec<Matcher<'a>>,
     axes: Vec<Axis<'a>>,
-    counters: Vec<Counter<'a>>,
+    evaluators: Vec<MeasureEvaluator<'a>>,
 }
 
-impl<'a> Pass<'a> {
-    fn new(question: &'a Question<'_>, sight: &'a [Filter], names: &'a Names) -> Result<Self, Refusal> {
-        let Question { report, group, filters, catalogue, .. } = question;
+impl<'a> Scan<'a> {
+    fn new(
+        request: &'a ReportRequest<'_>,
+        visibility: &'a [Filter],
+        names: &'a Names,
+    ) -> Result<Self, Refusal> {
+        let ReportRequest { report, group, filters, catalogue, .. } = request;
         let mut named = group.iter().chain(filters.iter().map(|filter| &filter.dimension));
-        if !question.sight.sees_officers()
+        if !request.visibility.sees_officers()
             && (report.filters_officers() || named.any(|one| one.base == Base::Officer))
         {
             let russian = "показатели сотрудников видят только свои офисы";
-            return Err(told(
+            return Err(refusal_at(
                 ACCESS_DENIED,
                 "officer",
                 russian,
                 "figures of officers are for their own offices",
             ));
         }
-        let sieve = |filter: &'a Filter| Sieve::new(filter, names, catalogue);
-        let counter = |Measure { figure, filters }: &'a Measure| Counter {
-            figure,
-            sieves: filters.iter().map(sieve).collect(),
-            outcome: if let Which::Outcome(name) = figure.among { names.find(name) } else { None },
+        let matcher = |filter: &'a Filter| Matcher::new(filter, names, catalogue);
+        let evaluator = |FilteredMeasure { figure: def, filters }: &'a FilteredMeasure| MeasureEvaluator {
+            def,
+            matchers: filters.iter().map(matcher).collect(),
+            outcome: if let Subset::Outcome(name) = def.among { names.find(name) } else { None },
         };
         Ok(Self {
-            sieves: report.filters.iter().chain(filters).map(sieve).collect(),
-            sight: sight.iter().map(sieve).collect(),
+            matchers: report.filters.iter().chain(filters).map(matcher).collect(),
+            visibility: visibility.iter().map(matcher).collect(),
             axes: group.iter().map(|dimension| Axis::new(dimension, names, catalogue)).collect(),
-            counters: report.measures.iter().map(counter).collect(),
+            evaluators: report.measures.iter().map(evaluator).collect(),
         })
     }
 
     fn begin(&mut self, day: Date) {
-        let own = self.counters.iter_mut().flat_map(|counter| &mut counter.sieves);
-        let sieves = self.sieves.iter_mut().chain(&mut self.sight).chain(own);
-        sieves.map(|sieve| &mut sieve.axis).chain(&mut self.axes).for_each(|axis| axis.begin(day));
+        let own = self.evaluators.iter_mut().flat_map(|evaluator| &mut evaluator.matchers);
+        let matchers = self.matchers.iter_mut().chain(&mut self.visibility).chain(own);
+        matchers.map(|matcher| &mut matcher.axis).chain(&mut self.axes).for_each(|axis| axis.begin(day));
     }
 
     #[inline]
-    fn takes(&mut self, record: Record<'_>) -> bool {
-        (self.sight.is_empty() || self.sight.iter_mut().any(|sieve| sieve.passes(record)))
-            && self.sieves.iter_mut().all(|sieve| sieve.passes(record))
+    fn accepts(&mut self, record: Record<'_>) -> bool {
+        (self.visibility.is_empty() || self.visibility.iter_mut().any(|matcher| matcher.matches(record)))
+            && self.matchers.iter_mut().all(|matcher| matcher.matches(record))
     }
 }
 
 /// The rows of a report while they are being accumulated.
 #[derive(Default)]
-struct Sums {
+struct RowAggregates {
     places: HashMap<u128, usize, ahash::RandomState>,
     /// For each row: its key numbers packed 32 bits each, its aggregates by measure, and its number of
     /// corrections.
-    rows: Vec<(u128, Vec<Sum>, u32)>,
+    rows: Vec<(u128, Vec<Aggregate>, u32)>,
     corrections: BTreeMap<Date, (u32, i64)>,
 }
 
-impl Sums {
+impl RowAggregates {
     #[inline]
     fn add(
         &mut self,
-        pass: &mut Pass<'_>,
+        pass: &mut Scan<'_>,
         measures: &[usize],
         day: Date,
         record: Record<'_>,
     ) -> Result<(), Error> {
-        if !pass.takes(record) {
+        if !pass.accepts(record) {
             return Ok(());
         }
         let mut row = None;
         for measure in measures {
-            let Some(value) = pass.counters[*measure].of(record) else { continue };
+            let Some(value) = pass.evaluators[*measure].of(record) else { continue };
             let place = match row {
                 Some(place) => place,
                 None => *row.insert(self.row_of(pass, record)?),
@@ -301,10 +330,10 @@ impl Sums {
                 let sum = &mut self.rows[place].1[*measure];
                 sum.count += 1;
                 sum.sum = sum.sum.saturating_add(value);
-                let (figure, rater) = (pass.counters[*measure].figure, record.index().cast_signed());
-                if matches!(figure.how, How::Within(..) | How::Bucket(..)) {
+                let (def, rater) = (pass.evaluators[*measure].def, record.index().cast_signed());
+                if matches!(def.how, Aggregation::Percentile(..) | Aggregation::Bucket(..)) {
                     sum.values.push(value);
-                } else if figure.kind == FactKind::Mark
+                } else if def.kind == FactKind::Rating
                     && sum.values.len() < RATERS_MIN
                     && !sum.values.contains(&rater)
                 {
@@ -321,7 +350,7 @@ impl Sums {
     }
 
     #[inline]
-    fn row_of(&mut self, pass: &mut Pass<'_>, record: Record<'_>) -> Result<usize, Error> {
+    fn row_of(&mut self, pass: &mut Scan<'_>, record: Record<'_>) -> Result<usize, Error> {
         let key = pass.axes.iter_mut().fold(0, |key, axis| key << 32 | u128::from(axis.of(record)));
         if let Some(place) = self.places.get(&key) {
             return Ok(*place);
@@ -331,7 +360,7 @@ impl Sums {
                 text_ru: format!(
                     "В отчёте больше {ROWS_MAX} строк. Сократите период, добавьте отбор или укрупните группировку"
                 ),
-                ..told(
+                ..refusal_at(
                     REPORT_TOO_LARGE,
                     "rows",
                     "",
@@ -340,13 +369,13 @@ impl Sums {
             }));
         }
         self.places.insert(key, self.rows.len());
-        self.rows.push((key, vec![Sum::default(); pass.counters.len()], 0));
+        self.rows.push((key, vec![Aggregate::default(); pass.evaluators.len()], 0));
         Ok(self.rows.len() - 1)
     }
 }
 
-impl Question<'_> {
-    pub fn answer(&self, view: &View) -> Result<Table, Error> {
+impl ReportRequest<'_> {
+    pub fn compute(&self, view: &View) -> Result<Table, Error> {
         let mut names = Cow::Borrowed(view.names.as_ref());
         let mut planned: Vec<(Date, Vec<u8>)> = Vec::new();
         if self.report.needs_plans() {
@@ -356,15 +385,16 @@ impl Question<'_> {
                 planned.push((day, bytes));
             }
         }
-        let sight = self.sight.filters();
-        let mut pass = Pass::new(self, &sight, &names)?;
+        let visibility = self.visibility.filters();
+        let mut pass = Scan::new(self, &visibility, &names)?;
         let measures_of = |kind: Option<FactKind>| -> Vec<usize> {
-            let kinds = self.report.measures.iter().map(|one| one.figure.counts().then_some(one.figure.kind));
+            let kinds =
+                self.report.measures.iter().map(|one| one.figure.counts_facts().then_some(one.figure.kind));
             kinds.enumerate().filter(|(_, own)| *own == kind).map(|(place, _)| place).collect()
         };
         let kinds: Vec<_> =
             self.report.kinds().into_iter().map(|kind| (kind, measures_of(Some(kind)))).collect();
-        let (mut sums, mut bytes) = (Sums::default(), Vec::new());
+        let (mut sums, mut bytes) = (RowAggregates::default(), Vec::new());
         for day in view.days_of(self.period) {
             pass.begin(day);
             for (kind, measures) in &kinds {
@@ -377,7 +407,7 @@ impl Question<'_> {
             record::records(bytes).try_for_each(|record| sums.add(&mut pass, &measures, *day, record))?;
         }
 
-        let (mut all, mut rows) = (vec![Sum::default(); pass.counters.len()], Vec::new());
+        let (mut all, mut rows) = (vec![Aggregate::default(); pass.evaluators.len()], Vec::new());
         for (key, own, corrections) in sums.rows {
             all.iter_mut().zip(&own).for_each(|(all, own)| all.merge(own));
             let axes = pass.axes.iter().zip((0..pass.axes.len()).rev());
@@ -395,66 +425,66 @@ impl Question<'_> {
         Ok(Table { rows, total, corrections: sums.corrections })
     }
 
-    fn cells(&self, sums: Vec<Sum>) -> Vec<Option<f64>> {
+    fn cells(&self, sums: Vec<Aggregate>) -> Vec<Option<f64>> {
         let Definition { measures, columns, order, .. } = self.report;
         let values: Vec<_> =
             sums.into_iter().zip(measures).map(|(mut sum, one)| sum.value(one.figure)).collect();
         let mut cells = vec![None; columns.len()];
         for column in order {
             cells[*column] = formula::value(&columns[*column].terms, |source| match source {
-                Source::Measure(place) => values[*place],
+                Source::FilteredMeasure(place) => values[*place],
                 Source::Column(place) => cells[*place],
             });
         }
         cells
     }
 
-    /// Drills down into a column (see [`Definition::opening`]): returns up to `most` of the facts in the row
+    /// Drills down into a column (see [`Definition::opening`]): returns up to `limit` of the facts in the row
     /// with these `keys`, after skipping `skip`. Empty `keys` select the total. For a share, only the facts
     /// in its numerator are returned.
-    pub fn open(
+    pub fn drill_down(
         mut self,
         view: &View,
         column: usize,
         keys: &[String],
         skip: u64,
-        most: usize,
-    ) -> Result<Opened, Error> {
+        limit: usize,
+    ) -> Result<DrillDown, Error> {
         if !keys.is_empty() && keys.len() != self.group.len() {
             let (russian, english) =
                 ("нужно по ключу на каждую группировку", "one for each dimension of the grouping");
-            return Err(told(FIELD_INVALID, "keys", russian, english).into());
+            return Err(refusal_at(FIELD_INVALID, "keys", russian, english).into());
         }
         let row = std::mem::take(&mut self.group).into_iter().zip(keys);
         self.filters.extend(row.map(|(dimension, key)| Filter { dimension, keys: vec![key.clone()] }));
-        let mut opened = Opened { facts: Vec::new(), total: 0 };
-        let Some(measure) = self.report.columns.get(column).and_then(|column| column.opens) else {
-            return Ok(opened);
+        let mut page = DrillDown { facts: Vec::new(), total: 0 };
+        let Some(measure) = self.report.columns.get(column).and_then(|column| column.drill_down) else {
+            return Ok(page);
         };
-        let (sight, figure) = (self.sight.filters(), self.report.measures[measure].figure);
-        let (mut pass, mut bytes) = (Pass::new(&self, &sight, &view.names)?, Vec::new());
+        let (visibility, def) = (self.visibility.filters(), self.report.measures[measure].figure);
+        let (mut pass, mut bytes) = (Scan::new(&self, &visibility, &view.names)?, Vec::new());
         for day in view.days_of(self.period) {
             pass.begin(day);
-            view.scan(day, figure.kind, &mut bytes, |record| {
-                if record.retracts() || !pass.takes(record) {
+            view.scan(day, def.kind, &mut bytes, |record| {
+                if record.retracts() || !pass.accepts(record) {
                     return Ok(());
                 }
-                let value = match (pass.counters[measure].of(record), figure.how) {
-                    (None, _) | (Some(0), How::Share(_)) => return Ok(()),
-                    (Some(_), How::Count | How::Share(_)) => None,
-                    (Some(value), _) => Some(figure.unit.of(value)),
+                let value = match (pass.evaluators[measure].of(record), def.how) {
+                    (None, _) | (Some(0), Aggregation::Share(_)) => return Ok(()),
+                    (Some(_), Aggregation::Count | Aggregation::Share(_)) => None,
+                    (Some(value), _) => Some(def.unit.of(value)),
                 };
-                if opened.total >= skip && opened.facts.len() < most {
-                    let mut fact = record.fact(figure.kind, day, &view.names);
-                    if !self.sight.sees_officers() {
+                if page.total >= skip && page.facts.len() < limit {
+                    let mut fact = record.fact(def.kind, day, &view.names);
+                    if !self.visibility.sees_officers() {
                         fact.officer.clear();
                     }
-                    opened.facts.push((fact, value));
+                    page.facts.push((fact, value));
                 }
-                opened.total += 1;
+                page.total += 1;
                 Ok(())
             })?;
         }
-        Ok(opened)
+        Ok(page)
     }
 }

@@ -4,9 +4,9 @@
 use crate::{
     FactKind,
     dimension::{Base, Dimension, Filter},
-    error::{expect_code, fault, from_toml, told},
+    error::{expect_code, from_toml, invalid_file, refusal_at},
     formula::{self, Term},
-    measure::{self, Figure, Unit},
+    measure::{self, MeasureDef, Unit},
 };
 use okno_domain::{
     catalogue::Text,
@@ -74,7 +74,7 @@ pub struct Definition {
     /// All available dimensions: the base ones, followed by the report's own groupings.
     dimensions: Vec<Dimension>,
     pub(crate) filters: Vec<Filter>,
-    pub(crate) measures: Vec<Measure>,
+    pub(crate) measures: Vec<FilteredMeasure>,
     /// The column indexes in evaluation order: each column comes after those that its formula references.
     pub(crate) order: Vec<usize>,
 }
@@ -87,25 +87,25 @@ pub struct Column {
     pub charted: bool,
     pub(crate) terms: Vec<Term<Source>>,
     /// The index of the measure to drill down into; `None` if the column does not support drill-down.
-    pub(crate) opens: Option<usize>,
+    pub(crate) drill_down: Option<usize>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Source {
-    Measure(usize),
+    FilteredMeasure(usize),
     Column(usize),
 }
 
 /// A measure together with the filters that restrict which facts it counts.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Measure {
-    pub figure: &'static Figure,
+pub(crate) struct FilteredMeasure {
+    pub figure: &'static MeasureDef,
     pub filters: Vec<Filter>,
 }
 
 #[derive(Deserialize)]
 #[serde(untagged, expecting = "a text, or { ru = \"…\", en = \"…\" }")]
-enum Words {
+enum TextV1 {
     One(String),
     Two { ru: String, en: String },
 }
@@ -113,18 +113,18 @@ enum Words {
 /// A TOML value that may be one string or a list of strings.
 #[derive(Deserialize)]
 #[serde(untagged, expecting = "a text in quotes, or a list of them")]
-pub(crate) enum Several {
+pub(crate) enum OneOrMany {
     One(String),
     Many(Vec<String>),
 }
 
-impl Default for Several {
+impl Default for OneOrMany {
     fn default() -> Self {
         Self::Many(Vec::new())
     }
 }
 
-impl Several {
+impl OneOrMany {
     pub fn list(self) -> Vec<String> {
         match self {
             Self::One(one) => vec![one],
@@ -137,14 +137,14 @@ impl Several {
 #[serde(deny_unknown_fields)]
 struct FileV1 {
     code: String,
-    title: Words,
-    about: Option<Words>,
+    title: TextV1,
+    about: Option<TextV1>,
     #[serde(default)]
     chart: Chart,
     #[serde(default)]
-    group: Several,
+    group: OneOrMany,
     #[serde(default)]
-    filter: BTreeMap<String, Several>,
+    filter: BTreeMap<String, OneOrMany>,
     #[serde(default)]
     grouping: BTreeMap<String, GroupingV1>,
     #[serde(default)]
@@ -154,60 +154,73 @@ struct FileV1 {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct GroupingV1 {
-    title: Option<Words>,
+    title: Option<TextV1>,
     of: String,
-    groups: BTreeMap<String, Several>,
+    groups: BTreeMap<String, OneOrMany>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct ColumnV1 {
     code: Option<String>,
-    title: Option<Words>,
+    title: Option<TextV1>,
     figure: Option<String>,
     formula: Option<String>,
     unit: Option<Unit>,
     #[serde(default)]
     chart: bool,
     #[serde(default)]
-    filter: BTreeMap<String, Several>,
+    filter: BTreeMap<String, OneOrMany>,
 }
 
-fn text(place: &str, words: Words, most: usize) -> Result<Text, Refusal> {
-    let (ru, en) = match words {
-        Words::One(one) => (one.clone(), one),
-        Words::Two { ru, en } => (ru, en),
+fn text(location: &str, texts: TextV1, limit: usize) -> Result<Text, Refusal> {
+    let (ru, en) = match texts {
+        TextV1::One(one) => (one.clone(), one),
+        TextV1::Two { ru, en } => (ru, en),
     };
     if [&ru, &en]
         .iter()
-        .any(|one| one.trim().is_empty() || one.chars().count() > most || one.contains(char::is_control))
+        .any(|one| one.trim().is_empty() || one.chars().count() > limit || one.contains(char::is_control))
     {
-        let russian = format!("нужна одна строка, не длиннее {most} знаков");
-        return Err(fault(place, &russian, &format!("expected one line of 1 to {most} characters")));
+        let russian = format!("нужна одна строка, не длиннее {limit} знаков");
+        return Err(invalid_file(
+            location,
+            &russian,
+            &format!("expected one line of 1 to {limit} characters"),
+        ));
     }
     Ok(Text { ru, en })
 }
 
-fn at_most(reason: Reason, place: &str, count: usize, most: usize) -> Result<(), Refusal> {
-    if count > most {
-        return Err(told(reason, place, &format!("не больше {most}"), &format!("at most {most}")));
+fn at_most(reason: Reason, location: &str, count: usize, limit: usize) -> Result<(), Refusal> {
+    if count > limit {
+        return Err(refusal_at(reason, location, &format!("не больше {limit}"), &format!("at most {limit}")));
     }
     Ok(())
 }
 
-fn unknown<'a>(reason: Reason, place: &str, typed: &str, known: impl Iterator<Item = &'a str>) -> Refusal {
+fn unknown<'a>(reason: Reason, location: &str, typed: &str, known: impl Iterator<Item = &'a str>) -> Refusal {
     let known: Vec<&str> = known.collect();
     let typed: String = typed.chars().take(60).collect();
     let (russian, english) = match typed::nearest(&typed, known.iter().copied()) {
         Some(near) => (format!("может быть, {near}?"), format!("did you mean {near}?")),
         None => (format!("есть {}", known.join(", ")), format!("there are {}", known.join(", "))),
     };
-    told(reason, place, &format!("нет «{typed}»; {russian}"), &format!("there is no «{typed}»; {english}"))
+    refusal_at(
+        reason,
+        location,
+        &format!("нет «{typed}»; {russian}"),
+        &format!("there is no «{typed}»; {english}"),
+    )
 }
 
-fn circle(place: &str, way: &[&str]) -> Refusal {
-    let way = way.join(" → ");
-    fault(place, &format!("определение идёт по кругу: {way}"), &format!("it goes in a loop: {way}"))
+fn cycle_error(location: &str, path: &[&str]) -> Refusal {
+    let path = path.join(" → ");
+    invalid_file(
+        location,
+        &format!("определение идёт по кругу: {path}"),
+        &format!("it goes in a loop: {path}"),
+    )
 }
 
 impl Definition {
@@ -230,31 +243,31 @@ impl Definition {
         this.group = this.grouping_for(REPORT_INVALID, &file.group.list())?;
         this.filters = this.filters_of("filter", file.filter)?;
         this.read_columns(file.column)?;
-        let mut way = Vec::new();
-        (0..this.columns.len()).try_for_each(|column| this.put_in_order(column, &mut way))?;
+        let mut path = Vec::new();
+        (0..this.columns.len()).try_for_each(|column| this.sort_topologically(column, &mut path))?;
         Ok(this)
     }
 
     /// Builds an ungrouped report with one column for each of the given measure codes.
-    pub(crate) fn of_figures(codes: &[&str]) -> Result<Self, Refusal> {
-        let column = |(place, code)| format!("[[column]]\ncode = \"c{place}\"\nfigure = {code:?}\n");
+    pub(crate) fn of_measures(codes: &[&str]) -> Result<Self, Refusal> {
+        let column = |(location, code)| format!("[[column]]\ncode = \"c{location}\"\nfigure = {code:?}\n");
         let columns: String = codes.iter().enumerate().map(column).collect();
         Self::parse(&format!("code = \"figures\"\ntitle = \"figures\"\n{columns}"))
     }
 
     /// Returns the dimensions that apply to all the report's measures, plus those of its default grouping.
-    pub fn offered(&self) -> impl Iterator<Item = &Dimension> {
+    pub fn applicable_dimensions(&self) -> impl Iterator<Item = &Dimension> {
         let planned = self.needs_plans();
         self.dimensions.iter().filter(move |dimension| {
             let base = dimension.base;
-            let all = self.measures.iter().all(|measure| base.fits(measure.figure.kind));
+            let all = self.measures.iter().all(|measure| base.applies_to(measure.figure.kind));
             let of_plans = !planned || !matches!(base, Base::Officer | Base::Window | Base::Hour);
             all && of_plans || self.group.contains(dimension)
         })
     }
 
     pub fn needs_plans(&self) -> bool {
-        self.measures.iter().any(|measure| !measure.figure.counts())
+        self.measures.iter().any(|measure| !measure.figure.counts_facts())
     }
 
     /// Returns true if the definition itself filters by officer, regardless of the request.
@@ -265,8 +278,9 @@ impl Definition {
 
     /// Returns the distinct kinds of facts that the report counts.
     pub fn kinds(&self) -> Vec<FactKind> {
-        let counts =
-            |kind: &FactKind| self.measures.iter().any(|one| one.figure.counts() && one.figure.kind == *kind);
+        let counts = |kind: &FactKind| {
+            self.measures.iter().any(|one| one.figure.counts_facts() && one.figure.kind == *kind)
+        };
         FactKind::ALL.into_iter().filter(counts).collect()
     }
 
@@ -287,16 +301,17 @@ impl Definition {
 
     /// Returns the index of the column with this code, or a refusal if there is no such column that supports
     /// drill-down.
-    pub fn opening(&self, code: &str) -> Result<usize, Refusal> {
-        let found = self.columns.iter().position(|column| column.code == code && column.opens());
-        let known = self.columns.iter().filter(|column| column.opens()).map(|column| column.code.as_str());
+    pub fn drill_down_column(&self, code: &str) -> Result<usize, Refusal> {
+        let found = self.columns.iter().position(|column| column.code == code && column.drill_down());
+        let known =
+            self.columns.iter().filter(|column| column.drill_down()).map(|column| column.code.as_str());
         found.ok_or_else(|| unknown(FIELD_INVALID, "column", code, known))
     }
 
-    fn dimension(&self, reason: Reason, place: &str, code: &str) -> Result<Dimension, Refusal> {
+    fn dimension(&self, reason: Reason, location: &str, code: &str) -> Result<Dimension, Refusal> {
         let known = || self.dimensions.iter().map(|dimension| dimension.code.as_str());
         let found = self.dimensions.iter().find(|dimension| dimension.code.eq_ignore_ascii_case(code.trim()));
-        found.cloned().ok_or_else(|| unknown(reason, place, code, known()))
+        found.cloned().ok_or_else(|| unknown(reason, location, code, known()))
     }
 
     fn grouping_for(&self, reason: Reason, codes: &[String]) -> Result<Vec<Dimension>, Refusal> {
@@ -306,7 +321,7 @@ impl Definition {
             let dimension = self.dimension(reason, "group", code)?;
             if group.contains(&dimension) {
                 let (russian, english) = (format!("«{code}» стоит дважды"), format!("«{code}» stands twice"));
-                return Err(told(reason, "group", &russian, &english));
+                return Err(refusal_at(reason, "group", &russian, &english));
             }
             group.push(dimension);
         }
@@ -316,82 +331,99 @@ impl Definition {
     fn filter_for(
         &self,
         reason: Reason,
-        place: &str,
+        location: &str,
         code: &str,
         keys: Vec<String>,
     ) -> Result<Filter, Refusal> {
-        at_most(reason, place, keys.len(), KEYS_MAX)?;
+        at_most(reason, location, keys.len(), KEYS_MAX)?;
         if keys.is_empty() {
-            return Err(told(
+            return Err(refusal_at(
                 reason,
-                place,
+                location,
                 "в отборе нет ни одного значения",
                 "a filter needs at least one key",
             ));
         }
-        let dimension = self.dimension(reason, place, code)?;
-        let keys = keys.into_iter().map(|key| plain_key(&dimension, key)).collect();
+        let dimension = self.dimension(reason, location, code)?;
+        let keys = keys.into_iter().map(|key| normalize_key(&dimension, key)).collect();
         Ok(Filter { dimension, keys })
     }
 
-    fn filters_of(&self, place: &str, filters: BTreeMap<String, Several>) -> Result<Vec<Filter>, Refusal> {
-        at_most(REPORT_INVALID, place, filters.len(), FILTERS_MAX)?;
+    fn filters_of(
+        &self,
+        location: &str,
+        filters: BTreeMap<String, OneOrMany>,
+    ) -> Result<Vec<Filter>, Refusal> {
+        at_most(REPORT_INVALID, location, filters.len(), FILTERS_MAX)?;
         filters
             .into_iter()
-            .map(|(code, keys)| self.filter_for(REPORT_INVALID, place, &code, keys.list()))
+            .map(|(code, keys)| self.filter_for(REPORT_INVALID, location, &code, keys.list()))
             .collect()
     }
 
     fn measure(
         &mut self,
-        place: &str,
-        figure: &'static Figure,
+        location: &str,
+        figure: &'static MeasureDef,
         filters: Vec<Filter>,
     ) -> Result<usize, Refusal> {
-        let measure = Measure { figure, filters };
+        let measure = FilteredMeasure { figure, filters };
         if let Some(known) = self.measures.iter().position(|known| *known == measure) {
             return Ok(known);
         }
         self.measures.push(measure);
-        at_most(REPORT_INVALID, &format!("{place}, figures"), self.measures.len(), MEASURES_MAX)?;
+        at_most(REPORT_INVALID, &format!("{location}, figures"), self.measures.len(), MEASURES_MAX)?;
         Ok(self.measures.len() - 1)
     }
 
     fn read_columns(&mut self, columns: Vec<ColumnV1>) -> Result<(), Refusal> {
         at_most(REPORT_INVALID, "column", columns.len(), COLUMNS_MAX)?;
         if columns.is_empty() {
-            return Err(fault("column", "нужен хотя бы один столбец [[column]]", "at least one [[column]]"));
+            return Err(invalid_file(
+                "column",
+                "нужен хотя бы один столбец [[column]]",
+                "at least one [[column]]",
+            ));
         }
         let code_of = |column: &ColumnV1| column.code.clone().or(column.figure.clone()).unwrap_or_default();
         let codes: Vec<String> = columns.iter().map(code_of).collect();
-        let figures = || measure::ALL.iter().map(|figure| figure.code);
+        let measure_codes = || measure::ALL.iter().map(|figure| figure.code);
         for (at, column) in columns.into_iter().enumerate() {
-            let (place, code) = (format!("column {}", at + 1), codes[at].clone());
-            let filters = self.filters_of(&format!("{place}, filter"), column.filter)?;
-            let (terms, opens, title, unit) = match (column.figure, column.formula) {
+            let (location, code) = (format!("column {}", at + 1), codes[at].clone());
+            let filters = self.filters_of(&format!("{location}, filter"), column.filter)?;
+            let (terms, drill_down, title, unit) = match (column.figure, column.formula) {
                 (Some(name), None) if column.unit.is_none() => {
                     let figure = measure::find(&name)
-                        .ok_or_else(|| unknown(REPORT_INVALID, &place, &name, figures()))?;
-                    let measure = self.measure(&place, figure, filters)?;
+                        .ok_or_else(|| unknown(REPORT_INVALID, &location, &name, measure_codes()))?;
+                    let measure = self.measure(&location, figure, filters)?;
                     let title = Text { ru: figure.ru.to_owned(), en: figure.en.to_owned() };
                     (
-                        vec![Term::Name(Source::Measure(measure))],
-                        figure.opens().then_some(measure),
+                        vec![Term::Name(Source::FilteredMeasure(measure))],
+                        figure.has_drill_down().then_some(measure),
                         title,
                         figure.unit,
                     )
                 }
                 (None, Some(text)) if filters.is_empty() => {
-                    at_most(REPORT_INVALID, &format!("{place}, formula"), text.len(), formula::LENGTH_MAX)?;
+                    at_most(
+                        REPORT_INVALID,
+                        &format!("{location}, formula"),
+                        text.len(),
+                        formula::LENGTH_MAX,
+                    )?;
                     let read = formula::parse(&text).map_err(|rest| {
                         let russian = format!("формула непонятна с места «{rest}»");
-                        fault(&place, &russian, &format!("the formula cannot be read from «{rest}» on"))
+                        invalid_file(
+                            &location,
+                            &russian,
+                            &format!("the formula cannot be read from «{rest}» on"),
+                        )
                     })?;
                     let mut terms = Vec::new();
                     for term in read {
                         terms.push(match term {
                             Term::Number(number) => Term::Number(number),
-                            Term::Sign(sign) => Term::Sign(sign),
+                            Term::Operator(operator) => Term::Operator(operator),
                             Term::Name(name) => {
                                 Term::Name(match codes.iter().position(|code| *code == name) {
                                     Some(column) => Source::Column(column),
@@ -399,10 +431,15 @@ impl Definition {
                                         let known = codes
                                             .iter()
                                             .map(String::as_str)
-                                            .chain(figures().map(|code| -> &str { code }));
-                                        let figure = measure::find(&name)
-                                            .ok_or_else(|| unknown(REPORT_INVALID, &place, &name, known))?;
-                                        Source::Measure(self.measure(&place, figure, Vec::new())?)
+                                            .chain(measure_codes().map(|code| -> &str { code }));
+                                        let figure = measure::find(&name).ok_or_else(|| {
+                                            unknown(REPORT_INVALID, &location, &name, known)
+                                        })?;
+                                        Source::FilteredMeasure(self.measure(
+                                            &location,
+                                            figure,
+                                            Vec::new(),
+                                        )?)
                                     }
                                 })
                             }
@@ -413,31 +450,33 @@ impl Definition {
                 }
                 _ => {
                     let russian = "нужно либо figure (с ним можно filter), либо formula (с ней можно unit)";
-                    return Err(fault(
-                        &place,
+                    return Err(invalid_file(
+                        &location,
                         russian,
                         "either figure (which may have a filter) or formula (which may have a unit)",
                     ));
                 }
             };
-            expect_code(&format!("{place}, code"), &code)?;
+            expect_code(&format!("{location}, code"), &code)?;
             if codes[..at].contains(&code) {
                 let russian = format!("столбец «{code}» уже есть: дайте этому свой code");
-                return Err(fault(
-                    &place,
+                return Err(invalid_file(
+                    &location,
                     &russian,
                     &format!("there is a column «{code}» already: give this one a code"),
                 ));
             }
-            let own =
-                column.title.map(|title| text(&format!("{place}, title"), title, TITLE_MAX)).transpose()?;
+            let own = column
+                .title
+                .map(|title| text(&format!("{location}, title"), title, TITLE_MAX))
+                .transpose()?;
             self.columns.push(Column {
                 code,
                 title: own.unwrap_or(title),
                 unit,
                 charted: column.chart,
                 terms,
-                opens,
+                drill_down,
             });
         }
         if !self.columns.iter().any(|column| column.charted) {
@@ -446,35 +485,36 @@ impl Definition {
         Ok(())
     }
 
-    fn put_in_order(&mut self, column: usize, way: &mut Vec<usize>) -> Result<(), Refusal> {
+    fn sort_topologically(&mut self, column: usize, path: &mut Vec<usize>) -> Result<(), Refusal> {
         if self.order.contains(&column) {
             return Ok(());
         }
-        if let Some(from) = way.iter().position(|before| *before == column) {
-            let codes = way[from..].iter().chain([&column]).map(|place| self.columns[*place].code.as_str());
-            return Err(circle(&format!("column {}", column + 1), &codes.collect::<Vec<_>>()));
+        if let Some(from) = path.iter().position(|before| *before == column) {
+            let codes =
+                path[from..].iter().chain([&column]).map(|location| self.columns[*location].code.as_str());
+            return Err(cycle_error(&format!("column {}", column + 1), &codes.collect::<Vec<_>>()));
         }
-        way.push(column);
+        path.push(column);
         for term in self.columns[column].terms.clone() {
             if let Term::Name(Source::Column(other)) = term {
-                self.put_in_order(other, way)?;
+                self.sort_topologically(other, path)?;
             }
         }
-        way.pop();
+        path.pop();
         self.order.push(column);
         Ok(())
     }
 }
 
 impl Column {
-    pub fn opens(&self) -> bool {
-        self.opens.is_some()
+    pub fn drill_down(&self) -> bool {
+        self.drill_down.is_some()
     }
 }
 
 /// Normalizes a day or hour key, as people type it, to its canonical form.
-fn plain_key(dimension: &Dimension, key: String) -> String {
-    match dimension.plain() {
+fn normalize_key(dimension: &Dimension, key: String) -> String {
+    match dimension.as_base() {
         Some(Base::Day | Base::Week) => typed::date(&key).map_or(key, |day| day.to_string()),
         Some(Base::Hour) if key.len() == 1 => format!("0{key}"),
         _ => key,
@@ -487,34 +527,38 @@ fn dimensions(groupings: BTreeMap<String, GroupingV1>) -> Result<Vec<Dimension>,
     let mut own = BTreeMap::new();
     for (code, grouping) in groupings {
         expect_code("grouping", &code)?;
-        let place = format!("grouping.{code}");
+        let location = format!("grouping.{code}");
         if code == "none" || all.iter().any(|base| base.code.eq_ignore_ascii_case(&code)) {
-            return Err(fault(&place, "это имя занято", "this name is taken"));
+            return Err(invalid_file(&location, "это имя занято", "this name is taken"));
         }
         let base = all.iter().find(|base| base.code == grouping.of);
         let mut groups = BTreeMap::new();
         for (name, members) in grouping.groups {
-            let name = text(&place, Words::One(name), TITLE_MAX)?.ru;
+            let name = text(&location, TextV1::One(name), TITLE_MAX)?.ru;
             for member in members.list() {
-                let member = base.map_or(member.clone(), |base| plain_key(base, member));
+                let member = base.map_or(member.clone(), |base| normalize_key(base, member));
                 if groups.insert(member.clone(), name.clone()).is_some() {
                     let russian = format!("«{member}» стоит в двух группах");
-                    return Err(fault(&place, &russian, &format!("«{member}» stands in two groups")));
+                    return Err(invalid_file(
+                        &location,
+                        &russian,
+                        &format!("«{member}» stands in two groups"),
+                    ));
                 }
             }
         }
-        let title = text(&place, grouping.title.unwrap_or(Words::One(code.clone())), TITLE_MAX)?;
+        let title = text(&location, grouping.title.unwrap_or(TextV1::One(code.clone())), TITLE_MAX)?;
         own.insert(code, (title, grouping.of, Arc::new(groups)));
     }
     let mut made = Vec::new();
     for (code, (title, ..)) in &own {
-        let place = format!("grouping.{code}");
-        let (mut way, mut steps, mut at) = (Vec::new(), Vec::new(), code.as_str());
+        let location = format!("grouping.{code}");
+        let (mut path, mut steps, mut at) = (Vec::new(), Vec::new(), code.as_str());
         while let Some((_, of, groups)) = own.get(at) {
-            let again = way.contains(&at);
-            way.push(at);
+            let again = path.contains(&at);
+            path.push(at);
             if again {
-                return Err(circle(&place, &way));
+                return Err(cycle_error(&location, &path));
             }
             steps.insert(0, Arc::clone(groups));
             at = of;
@@ -523,7 +567,7 @@ fn dimensions(groupings: BTreeMap<String, GroupingV1>) -> Result<Vec<Dimension>,
         let base = all
             .iter()
             .find(|base| base.code == at)
-            .ok_or_else(|| unknown(REPORT_INVALID, &place, at, known))?;
+            .ok_or_else(|| unknown(REPORT_INVALID, &location, at, known))?;
         made.push(Dimension { code: code.clone(), title: title.clone(), base: base.base, steps });
     }
     all.extend(made);

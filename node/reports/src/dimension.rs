@@ -49,15 +49,15 @@ const BASES: [(Base, &str, &str, &str); 13] = [
 
 impl Base {
     /// Returns true if facts of this kind have a value in this dimension.
-    pub fn fits(self, kind: FactKind) -> bool {
+    pub fn applies_to(self, kind: FactKind) -> bool {
         use FactKind as K;
         let complaint = matches!(kind, K::Complaint | K::ComplaintEnded);
         match self {
             Self::Service | Self::Authority => !complaint,
-            Self::Officer => !complaint && kind != K::Mark,
-            Self::Hour => !complaint && !matches!(kind, K::Overdue | K::StorageOver | K::Mark),
+            Self::Officer => !complaint && kind != K::Rating,
+            Self::Hour => !complaint && !matches!(kind, K::Overdue | K::StorageOver | K::Rating),
             Self::Window => matches!(kind, K::Visit | K::Consultation | K::Accepted | K::Issued),
-            Self::Detail => complaint || matches!(kind, K::Visit | K::Requested | K::Answered | K::Mark),
+            Self::Detail => complaint || matches!(kind, K::Visit | K::Requested | K::Answered | K::Rating),
             _ => true,
         }
     }
@@ -102,7 +102,7 @@ impl Dimension {
     }
 
     /// Returns the base dimension, or `None` for a region's own grouping, whose keys are already labels.
-    pub fn plain(&self) -> Option<Base> {
+    pub fn as_base(&self) -> Option<Base> {
         self.steps.is_empty().then_some(self.base)
     }
 }
@@ -116,7 +116,7 @@ pub struct Filter {
 
 /// Resolves an authority's code or name, as an officer typed it, to its catalogue code. Returns the input if
 /// nothing matches.
-pub fn authority_meant<'a>(catalogue: &'a Catalogue, typed: &'a str) -> &'a str {
+pub fn resolve_authority<'a>(catalogue: &'a Catalogue, typed: &'a str) -> &'a str {
     let key = name_key(typed);
     let mut all = catalogue.authorities();
     let found =
@@ -136,14 +136,14 @@ pub(crate) struct Axis<'a> {
     numbers: BTreeMap<String, u32>,
     /// The cached key numbers, indexed by interned name or by hour. The second half is for the authority
     /// names written in requests.
-    seen: Vec<u32>,
+    cache: Vec<u32>,
     today: Option<u32>,
 }
 
 impl<'a> Axis<'a> {
     pub fn new(dimension: &'a Dimension, names: &'a Names, catalogue: &'a Catalogue) -> Self {
-        let seen = vec![UNSEEN; names.list.len() * 2 + 256];
-        Self { dimension, names, catalogue, keys: Vec::new(), numbers: BTreeMap::new(), seen, today: None }
+        let cache = vec![UNSEEN; names.list.len() * 2 + 256];
+        Self { dimension, names, catalogue, keys: Vec::new(), numbers: BTreeMap::new(), cache, today: None }
     }
 
     /// Returns the number of a key, assigning the next free one if the key is new.
@@ -181,46 +181,46 @@ impl<'a> Axis<'a> {
             },
             _ => (u32::from(record.hour()), false),
         };
-        let place = name as usize + if typed { self.names.list.len() } else { 0 };
-        match self.seen.get(place) {
+        let slot = name as usize + if typed { self.names.list.len() } else { 0 };
+        match self.cache.get(slot) {
             Some(number) if *number != UNSEEN => *number,
-            _ => self.first(name, typed, place),
+            _ => self.resolve_uncached(name, typed, slot),
         }
     }
 
     #[cold]
-    fn first(&mut self, name: u32, typed: bool, place: usize) -> u32 {
+    fn resolve_uncached(&mut self, name: u32, typed: bool, slot: usize) -> u32 {
         let (text, catalogue) = (self.names.text(name), self.catalogue);
         let number = match self.dimension.base {
             Base::Hour => self.grouped(&format!("{name:02}")),
-            Base::Authority if typed => self.grouped(authority_meant(catalogue, text)),
+            Base::Authority if typed => self.grouped(resolve_authority(catalogue, text)),
             Base::Authority => self.grouped(catalogue.service(text).map_or("", |service| &service.authority)),
             _ => self.grouped(text),
         };
-        if let Some(seen) = self.seen.get_mut(place) {
-            *seen = number;
+        if let Some(cache) = self.cache.get_mut(slot) {
+            *cache = number;
         }
         number
     }
 }
 
 /// Evaluates a [`Filter`] against records during a scan.
-pub(crate) struct Sieve<'a> {
+pub(crate) struct Matcher<'a> {
     pub axis: Axis<'a>,
     /// The number of accepted keys. They are registered first, so a record passes if its key's number is
     /// below this.
-    passing: usize,
+    accepted_keys: usize,
 }
 
-impl<'a> Sieve<'a> {
+impl<'a> Matcher<'a> {
     pub fn new(filter: &'a Filter, names: &'a Names, catalogue: &'a Catalogue) -> Self {
         let mut axis = Axis::new(&filter.dimension, names, catalogue);
         filter.keys.iter().for_each(|key| _ = axis.number(key));
-        Self { passing: axis.keys.len(), axis }
+        Self { accepted_keys: axis.keys.len(), axis }
     }
 
     #[inline]
-    pub fn passes(&mut self, record: Record<'_>) -> bool {
-        (self.axis.of(record) as usize) < self.passing
+    pub fn matches(&mut self, record: Record<'_>) -> bool {
+        (self.axis.of(record) as usize) < self.accepted_keys
     }
 }

@@ -33,16 +33,16 @@ impl From<Refusal> for Error {
 /// bounded.
 const TEXT_MAX: usize = 400;
 
-/// Builds a refusal with a custom message in both languages, prefixed with the field or location `place`.
-pub(crate) fn told(reason: Reason, place: &str, russian: &str, english: &str) -> Refusal {
-    let cut = |text: &str| format!("{place}: {text}").chars().take(TEXT_MAX).collect::<String>();
-    let key: String = place.chars().take(80).collect();
+/// Builds a refusal with a custom message in both languages, prefixed with the field or location `location`.
+pub(crate) fn refusal_at(reason: Reason, location: &str, russian: &str, english: &str) -> Refusal {
+    let cut = |text: &str| format!("{location}: {text}").chars().take(TEXT_MAX).collect::<String>();
+    let key: String = location.chars().take(80).collect();
     Refusal { text_ru: cut(russian), text_en: cut(english), ..refuse(reason).with(key, english) }
 }
 
-/// Builds a `REPORT_INVALID` refusal for an error at `place` in a configuration file.
-pub(crate) fn fault(place: &str, russian: &str, english: &str) -> Refusal {
-    told(REPORT_INVALID, place, russian, english)
+/// Builds a `REPORT_INVALID` refusal for an error at `location` in a configuration file.
+pub(crate) fn invalid_file(location: &str, russian: &str, english: &str) -> Refusal {
+    refusal_at(REPORT_INVALID, location, russian, english)
 }
 
 /// Parses TOML. On failure, the refusal gives the line number.
@@ -50,17 +50,17 @@ pub(crate) fn from_toml<T: DeserializeOwned>(text: &str) -> Result<T, Refusal> {
     let text = text.trim_start_matches('\u{feff}');
     toml::from_str(text).map_err(|error| {
         let before = error.span().and_then(|span| text.get(..span.start)).unwrap_or_default();
-        let (line, said) = (before.matches('\n').count() + 1, error.message());
-        let refusal = fault(&format!("line {line}"), said, said);
+        let (line, message) = (before.matches('\n').count() + 1, error.message());
+        let refusal = invalid_file(&format!("line {line}"), message, message);
         Refusal { text_ru: refusal.text_ru.replacen("line", "строка", 1), ..refusal }
     })
 }
 
 /// Checks that `code` is valid for use in file names and URLs.
-pub(crate) fn expect_code(place: &str, code: &str) -> Result<(), Refusal> {
+pub(crate) fn expect_code(location: &str, code: &str) -> Result<(), Refusal> {
     if okno_domain::reporting::is_code(code) {
         return Ok(());
     }
     let russian = "нужны латинские буквы, цифры, «-» и «_», не больше 48";
-    Err(fault(place, russian, "expected 1 to 48 Latin letters, digits, - and _"))
+    Err(invalid_file(location, russian, "expected 1 to 48 Latin letters, digits, - and _"))
 }

@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 
 /// Returns the JSON lines for one journal entry. Most kinds of events produce none.
 pub fn lines(entry: Entry<'_>) -> impl Iterator<Item = String> {
-    entry.events.iter().filter_map(told).map(move |mut line| {
+    entry.events.iter().filter_map(to_json).map(move |mut line| {
         line["index"] = entry.index.into();
         if line["at_ms"].is_null() {
             line["at_ms"] = entry.time_ms.into();
@@ -29,7 +29,7 @@ pub fn lines(entry: Entry<'_>) -> impl Iterator<Item = String> {
     })
 }
 
-fn told(event: &AnyEvent) -> Option<Value> {
+fn to_json(event: &AnyEvent) -> Option<Value> {
     Some(match event {
         AnyEvent::Directory(directory::Event::OfficePut(office)) => {
             json!({"event": "office", "office": office.code, "utc_offset_minutes": office.utc_offset_minutes})
@@ -43,7 +43,7 @@ fn told(event: &AnyEvent) -> Option<Value> {
         AnyEvent::Catalogue(catalogue::Event::Put(catalogue::Part::Authority(one))) => {
             json!({"event": "authority", "authority": one.code, "short": one.short.ru, "name": one.name.ru})
         }
-        AnyEvent::Case(event) => of_case(event)?,
+        AnyEvent::Case(event) => case_event_json(event)?,
         AnyEvent::Queue(queue::Event::Moved(moved)) => {
             let ticket = &moved.ticket;
             let (begun_ms, finished_ms) = match ticket.state {
@@ -83,7 +83,7 @@ fn request(request: &InteragencyRequest) -> Value {
     json!({"number": request.number, "authority": request.authority, "sent_ms": request.sent_ms, "answered_ms": request.answered_ms})
 }
 
-fn of_case(event: &case::Event) -> Option<Value> {
+fn case_event_json(event: &case::Event) -> Option<Value> {
     use case::Event as E;
     Some(match event {
         E::Opened(opened) => json!({
@@ -103,15 +103,15 @@ fn of_case(event: &case::Event) -> Option<Value> {
         E::Marked { mark } => json!({"event": "marked", "mark": mark.timer()}),
         E::Asked(dealt) | E::Exchanged(dealt) if !dealt.requests.is_empty() => {
             let requests = dealt.requests.iter().map(|one| {
-                let mut told = request(one);
+                let mut to_json = request(one);
                 if let Some(exchange) = dealt.exchanges.iter().rfind(|exchange| exchange.number == one.number)
                 {
-                    told["kind"] = exchange.kind.as_str().into();
+                    to_json["kind"] = exchange.kind.as_str().into();
                     if let ExchangeState::Closed { outcome, .. } = &exchange.state {
-                        told["outcome"] = outcome.name().into();
+                        to_json["outcome"] = outcome.name().into();
                     }
                 }
-                told
+                to_json
             });
             json!({"event": "requests", "requests": requests.collect::<Vec<_>>()})
         }

@@ -8,7 +8,7 @@ use crate::{Error, Fact, FactKind};
 use jiff::civil::Date;
 use lru::LruCache;
 use okno_domain::{
-    case::{self, ExchangeState, InteragencyRequest, Life, Mark, Outcome, State, Step},
+    case::{self, ExchangeState, InteragencyRequest, Lifecycle, Marker, Outcome, State, Step},
     complaint, directory,
     entity::{EntityRef, Kind, Principal},
     queue::{self, statistics::Ending},
@@ -20,7 +20,7 @@ use std::{collections::BTreeMap, num::NonZeroUsize};
 
 /// The capacity of the case cache. An entry takes about 300 bytes, and this covers about two weeks at a
 /// million cases a year.
-const REMEMBERED: NonZeroUsize = NonZeroUsize::new(50_000).expect("not zero");
+const CASE_CACHE_SIZE: NonZeroUsize = NonZeroUsize::new(50_000).expect("not zero");
 /// The maximum number of characters retained of an authority's name as an officer typed it.
 const AUTHORITY_MAX: usize = 100;
 
@@ -37,7 +37,7 @@ pub struct Entry<'a> {
 }
 
 /// Read access to earlier journal entries.
-pub trait Past {
+pub trait JournalHistory {
     /// Calls `each` for the entries of one entity with an index below `before`, oldest first.
     fn replay(&self, entity: &EntityRef, before: u64, each: &mut dyn FnMut(Entry<'_>)) -> Result<(), Error>;
 }
@@ -46,12 +46,12 @@ pub trait Past {
 pub struct Extractor {
     /// Each office's offset from UTC in minutes. It is retained after the office is removed.
     offsets: BTreeMap<String, i32>,
-    cases: LruCache<String, Known>,
+    cases: LruCache<String, CaseHistory>,
 }
 
 /// The parts of a case's history that its later facts depend on.
 #[derive(Debug, Default)]
-struct Known {
+struct CaseHistory {
     office: String,
     service: String,
     officer: String,
@@ -64,11 +64,11 @@ struct Known {
     /// The day on which the case's storage period was counted as expired.
     storage_over: Option<Date>,
     /// The case's unanswered interagency requests.
-    open: Vec<Open>,
+    open: Vec<OpenRequest>,
 }
 
 #[derive(Debug)]
-struct Open {
+struct OpenRequest {
     number: u32,
     authority: String,
     /// The kind of request sent through a channel; empty if a person sent it.
@@ -76,12 +76,12 @@ struct Open {
 }
 
 /// A journal entry with its office's UTC offset, from which a fact's local day and hour are derived.
-struct Moment<'a> {
+struct LocalEntry<'a> {
     entry: Entry<'a>,
     offset: i32,
 }
 
-impl Moment<'_> {
+impl LocalEntry<'_> {
     fn fact(&self, kind: FactKind, office: &str) -> Fact {
         self.fact_on(kind, local_date(self.entry.time_ms, self.offset), office)
     }
@@ -104,22 +104,27 @@ impl Moment<'_> {
 
 impl Extractor {
     /// Creates an extractor for the entries that follow the index `after`.
-    pub fn new(past: &dyn Past, after: u64) -> Result<Self, Error> {
-        let mut this = Self { offsets: BTreeMap::new(), cases: LruCache::new(REMEMBERED) };
+    pub fn new(history: &dyn JournalHistory, after: u64) -> Result<Self, Error> {
+        let mut this = Self { offsets: BTreeMap::new(), cases: LruCache::new(CASE_CACHE_SIZE) };
         let directory = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
-        past.replay(&directory, after.saturating_add(1), &mut |entry| this.note_offices(entry))?;
+        history.replay(&directory, after.saturating_add(1), &mut |entry| this.note_offices(entry))?;
         Ok(this)
     }
 
     /// Appends the facts of the next journal entry to `facts`. After an error, the extractor must be
     /// recreated.
-    pub fn take(&mut self, entry: Entry<'_>, past: &dyn Past, facts: &mut Vec<Fact>) -> Result<(), Error> {
+    pub fn process(
+        &mut self,
+        entry: Entry<'_>,
+        history: &dyn JournalHistory,
+        facts: &mut Vec<Fact>,
+    ) -> Result<(), Error> {
         match entry.entity.kind {
             Kind::Directory => self.note_offices(entry),
-            Kind::Case => self.case(entry, past, facts)?,
+            Kind::Case => self.case(entry, history, facts)?,
             Kind::Queue => self.queue(entry, facts),
-            Kind::Mark => marks(entry, facts),
-            Kind::Complaint => self.complaint(entry, past, facts)?,
+            Kind::Mark => ratings(entry, facts),
+            Kind::Complaint => self.complaint(entry, history, facts)?,
             _ => {}
         }
         Ok(())
@@ -133,11 +138,16 @@ impl Extractor {
         }
     }
 
-    fn moment<'a>(&self, entry: Entry<'a>, office: &str) -> Moment<'a> {
-        Moment { entry, offset: self.offsets.get(office).copied().unwrap_or(0) }
+    fn localize<'a>(&self, entry: Entry<'a>, office: &str) -> LocalEntry<'a> {
+        LocalEntry { entry, offset: self.offsets.get(office).copied().unwrap_or(0) }
     }
 
-    fn case(&mut self, entry: Entry<'_>, past: &dyn Past, facts: &mut Vec<Fact>) -> Result<(), Error> {
+    fn case(
+        &mut self,
+        entry: Entry<'_>,
+        history: &dyn JournalHistory,
+        facts: &mut Vec<Fact>,
+    ) -> Result<(), Error> {
         use case::Event as E;
         let any = |wanted: fn(&E) -> bool| {
             entry.events.iter().any(|event| matches!(event, AnyEvent::Case(event) if wanted(event)))
@@ -148,18 +158,20 @@ impl Extractor {
                 E::Stepped(stepped) => stepped.record.step != Step::Archive,
                 other => matches!(other, E::Marked { .. } | E::Asked(_) | E::Exchanged(_)),
             };
-            let mut known = Known::default();
+            let mut cached = CaseHistory::default();
             if !any(|event| matches!(event, E::Opened(_))) {
                 if !any(counts) {
                     return Ok(());
                 }
-                let mut told = Vec::new();
-                past.replay(entry.entity, entry.index, &mut |old| known.take(old, &self.offsets, &mut told))?;
+                let mut discarded = Vec::new();
+                history.replay(entry.entity, entry.index, &mut |old| {
+                    cached.process(old, &self.offsets, &mut discarded)
+                })?;
             }
-            self.cases.put(id.clone(), known);
+            self.cases.put(id.clone(), cached);
         }
-        if let Some(known) = self.cases.get_mut(id) {
-            known.take(entry, &self.offsets, facts);
+        if let Some(cached) = self.cases.get_mut(id) {
+            cached.process(entry, &self.offsets, facts);
         }
         if any(
             |event| matches!(event, E::Stepped(step) if matches!(step.record.to, State::Issued | State::Withdrawn)),
@@ -171,7 +183,7 @@ impl Extractor {
 
     fn queue(&self, entry: Entry<'_>, facts: &mut Vec<Fact>) {
         let office = &entry.entity.id;
-        let at = self.moment(entry, office);
+        let at = self.localize(entry, office);
         for event in entry.events {
             match event {
                 AnyEvent::Queue(queue::Event::Moved(moved)) => {
@@ -209,7 +221,12 @@ impl Extractor {
         }
     }
 
-    fn complaint(&self, entry: Entry<'_>, past: &dyn Past, facts: &mut Vec<Fact>) -> Result<(), Error> {
+    fn complaint(
+        &self,
+        entry: Entry<'_>,
+        history: &dyn JournalHistory,
+        facts: &mut Vec<Fact>,
+    ) -> Result<(), Error> {
         let recorded_in = |entry: Entry<'_>| {
             entry.events.iter().find_map(|event| match event {
                 AnyEvent::Complaint(complaint::Event::Recorded(recorded)) => {
@@ -219,13 +236,13 @@ impl Extractor {
             })
         };
         if let Some((office, ground, on)) = recorded_in(entry) {
-            let fact = self.moment(entry, &office).fact_on(FactKind::Complaint, on, &office);
+            let fact = self.localize(entry, &office).fact_on(FactKind::Complaint, on, &office);
             facts.push(Fact { detail: ground.to_owned(), ..fact });
         }
         for event in entry.events {
             let AnyEvent::Complaint(complaint::Event::Ended(ended)) = event else { continue };
             let mut recorded = None;
-            past.replay(entry.entity, entry.index, &mut |old| {
+            history.replay(entry.entity, entry.index, &mut |old| {
                 recorded = recorded.take().or(recorded_in(old))
             })?;
             let Some((office, ground, on)) = recorded else { continue };
@@ -234,24 +251,24 @@ impl Extractor {
                 outcome: decision(&ended.outcome).to_owned(),
                 value: Some(days(on, ended.on) * DAY_MS),
                 good: ended.deadline.as_ref().is_none_or(|deadline| ended.on <= deadline.date),
-                ..self.moment(entry, &office).fact_on(FactKind::ComplaintEnded, ended.on, &office)
+                ..self.localize(entry, &office).fact_on(FactKind::ComplaintEnded, ended.on, &office)
             });
         }
         Ok(())
     }
 }
 
-impl Known {
-    fn take(&mut self, entry: Entry<'_>, offsets: &BTreeMap<String, i32>, facts: &mut Vec<Fact>) {
+impl CaseHistory {
+    fn process(&mut self, entry: Entry<'_>, offsets: &BTreeMap<String, i32>, facts: &mut Vec<Fact>) {
         use case::Event as E;
         for event in entry.events {
             let AnyEvent::Case(event) = event else { continue };
-            let at = Moment { entry, offset: offsets.get(&self.office).copied().unwrap_or(0) };
+            let at = LocalEntry { entry, offset: offsets.get(&self.office).copied().unwrap_or(0) };
             match event {
                 E::Opened(opened) => {
                     self.office.clone_from(&opened.opening.office);
                     self.service.clone_from(&opened.opening.service);
-                    self.officer = self.who(&opened.stamp.by);
+                    self.officer = self.officer_for(&opened.stamp.by);
                 }
                 E::OfficerSet(assignment) | E::Listed { officer: Some(assignment), .. } => {
                     self.officer.clone_from(&assignment.officer);
@@ -260,10 +277,10 @@ impl Known {
                     // Use the step's own timestamp, which the case's pages display. The entry's may be a few
                     // milliseconds later.
                     let entry = Entry { time_ms: stepped.record.stamp.at_ms, ..entry };
-                    self.step(stepped, &Moment { entry, ..at }, facts);
+                    self.step(stepped, &LocalEntry { entry, ..at }, facts);
                 }
-                E::Marked { mark: Mark::DeadlinePassed } => self.miss(&at, facts),
-                E::Marked { mark: Mark::StorageOver } => {
+                E::Marked { mark: Marker::DeadlinePassed } => self.record_overdue(&at, facts),
+                E::Marked { mark: Marker::StorageOver } => {
                     let fact = self.fact(FactKind::StorageOver, &at);
                     self.storage_over = Some(fact.day);
                     facts.push(fact);
@@ -288,7 +305,7 @@ impl Known {
 
     /// Returns the officer to credit for an action: the actor if it is a person, and otherwise the case's
     /// officer.
-    fn who(&self, by: &Principal) -> String {
+    fn officer_for(&self, by: &Principal) -> String {
         if by.kind == "operator" { by.id.clone() } else { self.officer.clone() }
     }
 
@@ -296,16 +313,16 @@ impl Known {
         Fact { service: self.service.clone(), officer: self.officer.clone(), ..fact }
     }
 
-    fn fact(&self, kind: FactKind, at: &Moment<'_>) -> Fact {
+    fn fact(&self, kind: FactKind, at: &LocalEntry<'_>) -> Fact {
         self.about(at.fact(kind, &self.office))
     }
 
-    fn step(&mut self, stepped: &case::Stepped, at: &Moment<'_>, facts: &mut Vec<Fact>) {
+    fn step(&mut self, stepped: &case::Stepped, at: &LocalEntry<'_>, facts: &mut Vec<Fact>) {
         let (record, now_ms) = (&stepped.record, at.entry.time_ms);
         let before = self.deadline;
         self.deadline = stepped.due.as_ref().map(|due| due.deadlines.ready.date);
         let own = |kind| Fact {
-            officer: self.who(&record.stamp.by),
+            officer: self.officer_for(&record.stamp.by),
             window: record.stamp.window.clone(),
             ..self.fact(kind, at)
         };
@@ -316,7 +333,7 @@ impl Known {
         match (&record.step, &stepped.life, &stepped.due) {
             (Step::Accept | Step::AcceptFor(_), ..) => facts.push(own(FactKind::Accepted)),
             (Step::ReceiveRefusal { .. }, ..) => facts.push(self.fact(FactKind::Refused, at)),
-            (Step::MakeReady { .. }, Life::ReadyForIssue { outcome, .. }, Some(due)) => {
+            (Step::MakeReady { .. }, Lifecycle::ReadyForIssue { outcome, .. }, Some(due)) => {
                 let fact = self.fact(FactKind::Done, at);
                 let (taken, last) = (days(due.accepted_on, fact.day), due.deadlines.ready.date);
                 let term = days(due.accepted_on, last).max(1);
@@ -329,7 +346,7 @@ impl Known {
                 });
                 self.ready_ms = Some(now_ms);
             }
-            (Step::Issue { .. }, Life::Issued { outcome, .. }, _) => facts.push(Fact {
+            (Step::Issue { .. }, Lifecycle::Issued { outcome, .. }, _) => facts.push(Fact {
                 value: self.ready_ms.map(|ready_ms| (now_ms - ready_ms).max(0)),
                 good: record.from != State::Unclaimed,
                 outcome: named(outcome),
@@ -346,7 +363,7 @@ impl Known {
         }
         // An offline office handed the result out in time, so retract the expiry that the cluster counted.
         if record.to == State::Issued
-            && stepped.cleared.contains(&Mark::StorageOver)
+            && stepped.cleared.contains(&Marker::StorageOver)
             && let Some(day) = self.storage_over.take()
         {
             facts.push(Fact {
@@ -354,19 +371,19 @@ impl Known {
                 ..self.about(at.fact_on(FactKind::StorageOver, day, &self.office))
             });
         }
-        let cleared = stepped.cleared.contains(&Mark::DeadlinePassed);
+        let cleared = stepped.cleared.contains(&Marker::DeadlinePassed);
         if (cleared || before != self.deadline)
             && let Some((day, officer)) = self.overdue.take()
         {
             let fact = self.about(at.fact_on(FactKind::Overdue, day, &self.office));
             facts.push(Fact { officer, hour: 0, retracts: true, ..fact });
             if !cleared {
-                self.miss(at, facts);
+                self.record_overdue(at, facts);
             }
         }
     }
 
-    fn miss(&mut self, at: &Moment<'_>, facts: &mut Vec<Fact>) {
+    fn record_overdue(&mut self, at: &LocalEntry<'_>, facts: &mut Vec<Fact>) {
         let Some(day) = self.deadline.map(|last| plus_days(last, 1)) else { return };
         facts.push(Fact { hour: 0, ..self.about(at.fact_on(FactKind::Overdue, day, &self.office)) });
         self.overdue = Some((day, self.officer.clone()));
@@ -377,7 +394,7 @@ impl Known {
         request: &InteragencyRequest,
         kind: &str,
         outcome: &str,
-        at: &Moment<'_>,
+        at: &LocalEntry<'_>,
         facts: &mut Vec<Fact>,
     ) {
         let place = self.open.iter().position(|open| open.number == request.number);
@@ -391,13 +408,13 @@ impl Known {
                 // A document set goes to the authority of the case's service, which an empty name denotes.
                 let authority = if kind == case::handover::SET_KIND { "" } else { authority };
                 let authority: String = authority.chars().take(AUTHORITY_MAX).collect();
-                let open = Open { number: request.number, authority, kind: kind.to_owned() };
+                let open = OpenRequest { number: request.number, authority, kind: kind.to_owned() };
                 let fact = self.fact(FactKind::Requested, at);
                 facts.push(Fact { authority: open.authority.clone(), detail: open.kind.clone(), ..fact });
                 self.open.push(open);
             }
             (Some(answered_ms), Some(place)) => {
-                let Open { authority, kind, .. } = self.open.swap_remove(place);
+                let OpenRequest { authority, kind, .. } = self.open.swap_remove(place);
                 facts.push(Fact {
                     authority,
                     detail: kind,
@@ -414,18 +431,18 @@ impl Known {
 
 /// Extracts the facts of a rating. They contain neither the case id nor anything that could be traced to the
 /// case.
-fn marks(entry: Entry<'_>, facts: &mut Vec<Fact>) {
+fn ratings(entry: Entry<'_>, facts: &mut Vec<Fact>) {
     for event in entry.events {
         let AnyEvent::Mark(rating::Event::Given(given)) = event else { continue };
-        let asked = rating::CRITERIA.into_iter().zip(given.marks).filter(|(_, mark)| *mark != 0);
-        facts.extend(asked.map(|(criterion, mark)| Fact {
+        let rated = rating::CRITERIA.into_iter().zip(given.marks).filter(|(_, score)| *score != 0);
+        facts.extend(rated.map(|(criterion, score)| Fact {
             index: entry.index,
             at_ms: entry.time_ms,
             service: given.about.service.clone(),
             detail: criterion.to_owned(),
-            value: Some(mark.into()),
-            good: mark >= 4,
-            ..Fact::new(FactKind::Mark, given.on, &given.about.office)
+            value: Some(score.into()),
+            good: score >= 4,
+            ..Fact::new(FactKind::Rating, given.on, &given.about.office)
         }));
     }
 }

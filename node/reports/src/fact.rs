@@ -64,7 +64,7 @@ pub enum FactKind {
     /// - `value`: the rating, 1 to 5.
     /// - `good`: the rating is 4 or 5.
     /// - `detail`: the criterion.
-    Mark,
+    Rating,
 }
 
 impl FactKind {
@@ -84,7 +84,7 @@ impl FactKind {
         Self::Consultation,
         Self::Complaint,
         Self::ComplaintEnded,
-        Self::Mark,
+        Self::Rating,
     ];
 
     pub const fn name(self) -> &'static str {
@@ -104,7 +104,7 @@ impl FactKind {
             Self::Consultation => "consultation",
             Self::Complaint => "complaint",
             Self::ComplaintEnded => "complaint-ended",
-            Self::Mark => "mark",
+            Self::Rating => "mark",
         }
     }
 }
@@ -195,7 +195,7 @@ impl Period {
         self.from.duration_until(self.to).as_hours() / 24 + 1
     }
 
-    pub fn holds(self, day: Date) -> bool {
+    pub fn contains(self, day: Date) -> bool {
         (self.from..=self.to).contains(&day)
     }
 }

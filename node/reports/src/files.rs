@@ -2,10 +2,10 @@
 //! as a formula.
 
 use crate::{
-    Error, Question, Table,
+    Error, ReportRequest, Table,
     compute::Row,
     dimension::{Base, Dimension},
-    labels::Words,
+    labels::Labeler,
     measure::Unit,
 };
 use jiff::civil::Date;
@@ -34,11 +34,11 @@ pub struct File {
 
 pub fn write(
     format: Format,
-    question: &Question<'_>,
+    request: &ReportRequest<'_>,
     table: &Table,
-    words: Words<'_>,
+    labeler: Labeler<'_>,
 ) -> Result<File, Error> {
-    let sheet = Sheet { question, table, words };
+    let sheet = Sheet { request, table, labeler };
     let (ending, media_type, content) = match format {
         Format::Xlsx => (
             "xlsx",
@@ -51,7 +51,7 @@ pub fn write(
             sheet.csv(format == Format::PlainCsv).map_err(|error| error.to_string()),
         ),
     };
-    let name = format!("{}_{}_{}.{ending}", question.report.code, question.period.from, question.period.to);
+    let name = format!("{}_{}_{}.{ending}", request.report.code, request.period.from, request.period.to);
     Ok(File { name, media_type, content: content.map_err(Error::File)? })
 }
 
@@ -62,41 +62,41 @@ pub fn shown(value: f64, unit: Unit, english: bool) -> String {
 }
 
 /// Returns a note that lists the days corrected after they ended, or `None` if there are none.
-pub fn corrections(table: &Table, words: Words<'_>) -> Option<String> {
+pub fn corrections(table: &Table, labeler: Labeler<'_>) -> Option<String> {
     let named = table.corrections.iter().take(NOTED_DAYS_MAX);
-    let days: Vec<_> = named.map(|(day, (facts, _))| format!("{} ({facts})", words.day(*day))).collect();
+    let days: Vec<_> = named.map(|(day, (facts, _))| format!("{} ({facts})", labeler.day(*day))).collect();
     let more = if table.corrections.len() > NOTED_DAYS_MAX { ", …" } else { "" };
-    let lead = words.pick("Исправлено после окончания дня", "Corrected after the day was over");
+    let lead = labeler.pick("Исправлено после окончания дня", "Corrected after the day was over");
     (!days.is_empty()).then(|| format!("{lead}: {}{more}", days.join(", ")))
 }
 
 /// Prevents CSV formula injection. A spreadsheet treats a cell that starts with certain characters as a
 /// formula, even in quotes, so such text is prefixed with an apostrophe.
-fn harmless(text: &str) -> String {
+fn escape_formula(text: &str) -> String {
     let dangerous = text.trim_start().starts_with(['=', '+', '-', '@']) || text.starts_with(['\t', '\r']);
     if dangerous { format!("'{text}") } else { text.to_owned() }
 }
 
 struct Sheet<'a> {
-    question: &'a Question<'a>,
+    request: &'a ReportRequest<'a>,
     table: &'a Table,
-    words: Words<'a>,
+    labeler: Labeler<'a>,
 }
 
 impl Sheet<'_> {
     fn titles(&self) -> Vec<&str> {
-        let Question { report, group, .. } = self.question;
+        let ReportRequest { report, group, .. } = self.request;
         let titles =
             group.iter().map(|one| &one.title).chain(report.columns.iter().map(|column| &column.title));
-        titles.map(|title| title.of(self.words.english)).collect()
+        titles.map(|title| title.of(self.labeler.english)).collect()
     }
 
     /// Returns a row's label for each dimension. The total row gets the word "Total".
     fn labels(&self, row: &Row) -> Vec<String> {
-        let group = self.question.group.iter().enumerate();
-        let label = |(place, dimension): (usize, &Dimension)| match row.keys.get(place) {
-            Some(key) => self.words.label(dimension, key),
-            None if place == 0 => self.words.pick("Итого", "Total").to_owned(),
+        let group = self.request.group.iter().enumerate();
+        let label = |(index, dimension): (usize, &Dimension)| match row.keys.get(index) {
+            Some(key) => self.labeler.label(dimension, key),
+            None if index == 0 => self.labeler.pick("Итого", "Total").to_owned(),
             None => String::new(),
         };
         group.map(label).collect()
@@ -104,13 +104,13 @@ impl Sheet<'_> {
 
     /// Returns the subtitle, which states the period and the caller's filters.
     fn subtitle(&self) -> String {
-        let filters = self.question.filters.iter().map(|filter| {
+        let filters = self.request.filters.iter().map(|filter| {
             let mut labels: Vec<_> =
-                filter.keys.iter().take(10).map(|key| self.words.label(&filter.dimension, key)).collect();
+                filter.keys.iter().take(10).map(|key| self.labeler.label(&filter.dimension, key)).collect();
             labels.extend((filter.keys.len() > 10).then(|| "…".to_owned()));
-            format!("; {}: {}", filter.dimension.title.of(self.words.english), labels.join(", "))
+            format!("; {}: {}", filter.dimension.title.of(self.labeler.english), labels.join(", "))
         });
-        [self.words.period(self.question.period)]
+        [self.labeler.period(self.request.period)]
             .into_iter()
             .chain(filters)
             .collect::<String>()
@@ -120,7 +120,7 @@ impl Sheet<'_> {
     }
 
     fn csv(&self, plain: bool) -> Result<Vec<u8>, csv::Error> {
-        let Question { report, group, .. } = self.question;
+        let ReportRequest { report, group, .. } = self.request;
         let mut bytes = if plain { Vec::new() } else { "\u{feff}".into() };
         let mut builder = csv::WriterBuilder::new();
         builder.delimiter(if plain { b',' } else { b';' }).terminator(csv::Terminator::CRLF);
@@ -132,9 +132,9 @@ impl Sheet<'_> {
         let mut titles = if plain { codes.collect() } else { self.titles() };
         let corrected = plain || !self.table.corrections.is_empty();
         titles.extend(corrected.then(|| {
-            if plain { "corrections" } else { self.words.pick("Исправлений", "Corrections") }
+            if plain { "corrections" } else { self.labeler.pick("Исправлений", "Corrections") }
         }));
-        out.write_record(titles.into_iter().map(harmless))?;
+        out.write_record(titles.into_iter().map(escape_formula))?;
         let total = (!plain || group.is_empty()).then_some(&self.table.total);
         for row in self.table.rows.iter().chain(total) {
             let keys = if plain { row.keys.clone() } else { self.labels(row) };
@@ -144,7 +144,7 @@ impl Sheet<'_> {
                 Some(value) => shown(*value, column.unit, false),
             });
             let corrections = corrected.then(|| row.corrections.to_string());
-            out.write_record(keys.iter().map(|key| harmless(key)).chain(cells).chain(corrections))?;
+            out.write_record(keys.iter().map(|key| escape_formula(key)).chain(cells).chain(corrections))?;
         }
         out.flush()?;
         drop(out);
@@ -153,15 +153,15 @@ impl Sheet<'_> {
 
     fn xlsx(&self) -> Result<Vec<u8>, XlsxError> {
         const HEAD: u32 = 3;
-        let Question { report, group, .. } = self.question;
+        let ReportRequest { report, group, .. } = self.request;
         let mut book = Workbook::new();
-        let sheet = book.add_worksheet().set_name(self.words.pick("Отчёт", "Report"))?;
+        let sheet = book.add_worksheet().set_name(self.labeler.pick("Отчёт", "Report"))?;
         let (plain, bold) = (Style::new().set_align(FormatAlign::Top), Style::new().set_bold());
         // `write_string` never creates a formula, so XLSX needs no escaping.
         sheet.write_string_with_format(
             0,
             0,
-            report.title.of(self.words.english),
+            report.title.of(self.labeler.english),
             &bold.clone().set_font_size(14),
         )?;
         sheet.write_string(1, 0, self.subtitle())?;
@@ -183,7 +183,8 @@ impl Sheet<'_> {
                 plain.clone()
             };
             for ((column, label), dimension) in (0..).zip(self.labels(row)).zip(group) {
-                let day = row.keys.get(usize::from(column)).filter(|_| dimension.plain() == Some(Base::Day));
+                let day =
+                    row.keys.get(usize::from(column)).filter(|_| dimension.as_base() == Some(Base::Day));
                 let day = day.and_then(|key| key.parse::<Date>().ok()).and_then(|day| {
                     ExcelDateTime::from_ymd(
                         day.year().unsigned_abs(),
@@ -194,7 +195,8 @@ impl Sheet<'_> {
                 });
                 match day {
                     Some(day) => {
-                        let style = style.clone().set_num_format(self.words.pick("dd.mm.yyyy", "yyyy-mm-dd"));
+                        let style =
+                            style.clone().set_num_format(self.labeler.pick("dd.mm.yyyy", "yyyy-mm-dd"));
                         sheet.write_datetime_with_format(
                             line,
                             column,
@@ -217,7 +219,7 @@ impl Sheet<'_> {
             }
             last = line;
         }
-        if let Some(note) = corrections(self.table, self.words) {
+        if let Some(note) = corrections(self.table, self.labeler) {
             sheet.write_string(last + 2, 0, note)?;
         }
         if !self.table.rows.is_empty() {

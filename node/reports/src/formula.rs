@@ -9,49 +9,49 @@ pub const LENGTH_MAX: usize = 300;
 pub enum Term<Name> {
     Number(f64),
     Name(Name),
-    Sign(char),
+    Operator(char),
 }
 
 /// Parses a formula into reverse Polish notation. On failure, returns the text from the point of the error
 /// onwards.
 pub fn parse(text: &str) -> Result<Vec<Term<String>>, String> {
-    let mut reader = Reader { rest: text, terms: Vec::new() };
-    match reader.sum() {
-        Some(()) if reader.rest.trim().is_empty() => Ok(reader.terms),
-        _ => Err(reader.rest.trim().to_owned()),
+    let mut parser = Parser { rest: text, terms: Vec::new() };
+    match parser.sum() {
+        Some(()) if parser.rest.trim().is_empty() => Ok(parser.terms),
+        _ => Err(parser.rest.trim().to_owned()),
     }
 }
 
-struct Reader<'a> {
+struct Parser<'a> {
     rest: &'a str,
     terms: Vec<Term<String>>,
 }
 
-impl Reader<'_> {
-    fn sign(&mut self, among: &str) -> Option<char> {
+impl Parser<'_> {
+    fn operator(&mut self, among: &str) -> Option<char> {
         let text = self.rest.trim_start();
-        let sign = text.chars().next().filter(|sign| among.contains(*sign))?;
+        let operator = text.chars().next().filter(|operator| among.contains(*operator))?;
         self.rest = &text[1..];
-        Some(sign)
+        Some(operator)
     }
 
-    fn chain(&mut self, signs: &str, part: fn(&mut Self) -> Option<()>) -> Option<()> {
+    fn chain(&mut self, operators: &str, part: fn(&mut Self) -> Option<()>) -> Option<()> {
         part(self)?;
-        while let Some(sign) = self.sign(signs) {
+        while let Some(operator) = self.operator(operators) {
             part(self)?;
-            self.terms.push(Term::Sign(sign));
+            self.terms.push(Term::Operator(operator));
         }
         Some(())
     }
 
     fn sum(&mut self) -> Option<()> {
-        self.chain("+-", |reader| reader.chain("*/", Self::single))
+        self.chain("+-", |parser| parser.chain("*/", Self::single))
     }
 
     fn single(&mut self) -> Option<()> {
-        if self.sign("(").is_some() {
+        if self.operator("(").is_some() {
             self.sum()?;
-            return self.sign(")").map(|_| ());
+            return self.operator(")").map(|_| ());
         }
         let text = self.rest.trim_start();
         let end = text.find(|one: char| !one.is_ascii_alphanumeric() && !"_.,".contains(one));
@@ -73,9 +73,9 @@ pub fn value<Name>(terms: &[Term<Name>], of: impl Fn(&Name) -> Option<f64>) -> O
         let value = match term {
             Term::Number(number) => *number,
             Term::Name(name) => of(name)?,
-            Term::Sign(sign) => {
+            Term::Operator(operator) => {
                 let (right, left) = (stack.pop()?, stack.pop()?);
-                match sign {
+                match operator {
                     '+' => left + right,
                     '-' => left - right,
                     '*' => left * right,

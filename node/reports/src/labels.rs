@@ -57,13 +57,13 @@ const DETAILS: &[(&str, &str, &str)] = &[
 ];
 
 #[derive(Clone, Copy)]
-pub struct Words<'a> {
+pub struct Labeler<'a> {
     pub english: bool,
     pub catalogue: &'a Catalogue,
     pub directory: &'a Directory,
 }
 
-impl Words<'_> {
+impl Labeler<'_> {
     pub fn pick<'t>(&self, russian: &'t str, english: &'t str) -> &'t str {
         if self.english { english } else { russian }
     }
@@ -77,7 +77,7 @@ impl Words<'_> {
     }
 
     pub fn label(&self, dimension: &Dimension, key: &str) -> String {
-        match dimension.plain() {
+        match dimension.as_base() {
             _ if key.is_empty() => self.pick("Не указано", "None").to_owned(),
             Some(base) => self.name(base, key),
             None => key.to_owned(),

@@ -31,9 +31,9 @@ pub mod schedule;
 pub mod store;
 pub mod visibility;
 
-pub use compute::{Question, Table, figures};
+pub use compute::{ReportRequest, Table, measure_values};
 pub use definition::Definition;
 pub use error::Error;
 pub use fact::{Fact, FactKind, Period};
 pub use store::{Store, View};
-pub use visibility::Sight;
+pub use visibility::Visibility;

@@ -37,7 +37,7 @@ impl Unit {
 
 /// Selects a subset of the facts of one kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Which {
+pub(crate) enum Subset {
     All,
     /// The facts that have a `value`.
     Valued,
@@ -51,47 +51,47 @@ pub(crate) enum Which {
 
 /// Selects which numeric field of a fact to aggregate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Of {
+pub(crate) enum ValueField {
     Value,
     Second,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum How {
+pub(crate) enum Aggregation {
     Count,
     /// The percentage of the selected facts that also match this subset.
-    Share(Which),
-    Average(Of),
+    Share(Subset),
+    Average(ValueField),
     /// A percentile: the smallest value that the given percentage of the facts does not exceed.
-    Within(Of, u32),
+    Percentile(ValueField, u32),
     /// A percentile rounded up to the bound of its histogram bucket, as in the queue's statistics.
-    Bucket(Of, u32),
+    Bucket(ValueField, u32),
     /// The planned number of cases, taken from the region's plans instead of from facts.
     Plan,
 }
 
 #[derive(Debug, PartialEq, Eq)]
-pub struct Figure {
+pub struct MeasureDef {
     pub code: &'static str,
     pub ru: &'static str,
     pub en: &'static str,
     pub unit: Unit,
     pub kind: FactKind,
-    pub(crate) among: Which,
-    pub(crate) how: How,
+    pub(crate) among: Subset,
+    pub(crate) how: Aggregation,
 }
 
 macro_rules! figures {
     ($($code:literal $kind:ident $among:expr, $how:expr, $unit:ident $ru:literal $en:literal;)+) => {
-        pub const ALL: &[Figure] = &[$(Figure {
+        pub const ALL: &[MeasureDef] = &[$(MeasureDef {
             code: $code, ru: $ru, en: $en, unit: Unit::$unit, kind: FactKind::$kind, among: $among, how: $how,
         },)+];
     };
 }
 
-use How::{Average, Bucket, Count, Plan, Share, Within};
-use Of::{Second, Value};
-use Which::{All, Bad, Good, Outcome, Quick, Valued};
+use Aggregation::{Average, Bucket, Count, Percentile, Plan, Share};
+use Subset::{All, Bad, Good, Outcome, Quick, Valued};
+use ValueField::{Second, Value};
 
 figures! {
     "accepted" Accepted All, Count, Count "Принято" "Accepted";
@@ -105,8 +105,8 @@ figures! {
     "done" Done All, Count, Count "Исполнено" "Done";
     "done_late" Done Bad, Count, Count "Исполнено позже срока" "Done late";
     "done_average" Done All, Average(Value), Days "В среднем, дней" "Average, days";
-    "done_p50" Done All, Within(Value, 50), Days "Половина за, дней" "Half within, days";
-    "done_p90" Done All, Within(Value, 90), Days "90 % за, дней" "90 % within, days";
+    "done_p50" Done All, Percentile(Value, 50), Days "Половина за, дней" "Half within, days";
+    "done_p90" Done All, Percentile(Value, 90), Days "90 % за, дней" "90 % within, days";
     "done_in_time_share" Done All, Share(Good), Percent "В срок, %" "In time, %";
     "quick_share" Done All, Share(Quick), Percent "Быстро (за половину срока), %" "Quick (half the term), %";
     "slow_share" Done All, Share(Bad), Percent "Медленно (позже срока), %" "Slow (after the term), %";
@@ -118,7 +118,7 @@ figures! {
     "answers" Answered Good, Count, Count "Получено ответов" "Answers";
     "requests_failed" Answered Bad, Count, Count "Закрыто без ответа" "Ended unanswered";
     "answer_average" Answered Good, Average(Value), Days "Ответ в среднем, дней" "Average answer, days";
-    "answer_p90" Answered Good, Within(Value, 90), Days "90 % ответов за, дней" "90 % of answers within, days";
+    "answer_p90" Answered Good, Percentile(Value, 90), Days "90 % ответов за, дней" "90 % of answers within, days";
     "visits" Visit All, Count, Count "Посетители" "Visitors";
     "served" Visit Outcome("served"), Count, Count "Обслужено" "Served";
     "did_not_come" Visit Outcome("did-not-come"), Count, Count "Не подошли" "Did not come";
@@ -139,24 +139,24 @@ figures! {
     "complaints_rejected" ComplaintEnded Outcome("rejected"), Count, Count "Отклонено" "Rejected";
     "complaints_forwarded" ComplaintEnded Outcome("forwarded"), Count, Count "Перенаправлено" "Forwarded";
     "complaints_late" ComplaintEnded Bad, Count, Count "Рассмотрено позже срока" "Ended late";
-    "marks" Mark All, Count, Count "Оценок" "Marks";
-    "mark_average" Mark All, Average(Value), Number "Средняя оценка" "Average mark";
-    "mark_good_share" Mark All, Share(Good), Percent "Оценок 4 и 5, %" "Marks of 4 and 5, %";
+    "marks" Rating All, Count, Count "Оценок" "Marks";
+    "mark_average" Rating All, Average(Value), Number "Средняя оценка" "Average mark";
+    "mark_good_share" Rating All, Share(Good), Percent "Оценок 4 и 5, %" "Marks of 4 and 5, %";
 }
 
-pub fn find(code: &str) -> Option<&'static Figure> {
-    ALL.iter().find(|figure| figure.code == code)
+pub fn find(code: &str) -> Option<&'static MeasureDef> {
+    ALL.iter().find(|def| def.code == code)
 }
 
-impl Figure {
+impl MeasureDef {
     /// Returns true if the measure is computed from facts, and false if it comes from plans.
-    pub fn counts(&self) -> bool {
+    pub fn counts_facts(&self) -> bool {
         self.how != Plan
     }
 
     /// Returns true if the measure can be drilled down to its facts. Ratings cannot, so that nobody learns
     /// who gave which rating (R-I11).
-    pub fn opens(&self) -> bool {
-        self.counts() && self.kind != FactKind::Mark
+    pub fn has_drill_down(&self) -> bool {
+        self.counts_facts() && self.kind != FactKind::Rating
     }
 }

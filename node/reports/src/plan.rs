@@ -1,7 +1,7 @@
 //! A yearly plan of how many cases to accept, parsed from CSV as a spreadsheet saves it. The columns are
 //! month, office, service (may be empty) and number of cases.
 
-use crate::{Fact, FactKind, Period, error::fault};
+use crate::{Fact, FactKind, Period, error::invalid_file};
 use jiff::civil::Date;
 use okno_domain::{catalogue::Catalogue, directory::Directory, entity::Refusal, typed};
 use std::collections::BTreeSet;
@@ -28,8 +28,8 @@ struct Line {
     cases: u32,
 }
 
-fn wrong(number: usize, russian: &str, english: &str) -> Refusal {
-    let refusal = fault(&format!("line {number}"), russian, english);
+fn line_error(number: usize, russian: &str, english: &str) -> Refusal {
+    let refusal = invalid_file(&format!("line {number}"), russian, english);
     Refusal { text_ru: refusal.text_ru.replacen("line", "строка", 1), ..refusal }
 }
 
@@ -63,24 +63,24 @@ impl Plan {
             }
             let [when, office, service, cases] = fields[..] else {
                 let russian = "нужны четыре столбца: месяц, офис, услуга (можно пусто), план";
-                return Err(wrong(
+                return Err(line_error(
                     number,
                     russian,
                     "expected four columns: month, office, service (may be empty), plan",
                 ));
             };
             let month = month(when)
-                .ok_or_else(|| wrong(number, "нужен месяц: 2026-01", "expected a month: 2026-01"))?;
+                .ok_or_else(|| line_error(number, "нужен месяц: 2026-01", "expected a month: 2026-01"))?;
             let cases =
                 cases.replace(char::is_whitespace, "").parse().ok().filter(|cases| *cases <= CASES_MAX);
             let cases = cases.ok_or_else(|| {
-                wrong(number, "план — целое число дел", "the plan is a whole number of cases")
+                line_error(number, "план — целое число дел", "the plan is a whole number of cases")
             })?;
             if lines.first().is_some_and(|first| first.month.year() != month.year()) {
-                return Err(wrong(number, "один файл — один год", "one file holds one year"));
+                return Err(line_error(number, "один файл — один год", "one file holds one year"));
             }
             if !seen.insert((month, office.to_owned(), service.to_owned())) {
-                return Err(wrong(
+                return Err(line_error(
                     number,
                     "такая строка уже была",
                     "this month, office and service stood before",
@@ -88,8 +88,11 @@ impl Plan {
             }
             lines.push(Line { number, month, office: office.to_owned(), service: service.to_owned(), cases });
         }
-        let year =
-            lines.first().ok_or_else(|| wrong(1, "в плане нет строк", "the plan has no lines"))?.month.year();
+        let year = lines
+            .first()
+            .ok_or_else(|| line_error(1, "в плане нет строк", "the plan has no lines"))?
+            .month
+            .year();
         Ok(Self { year, lines })
     }
 
@@ -97,14 +100,14 @@ impl Plan {
     pub fn check(&self, catalogue: &Catalogue, directory: &Directory) -> Result<(), Refusal> {
         for Line { number, office, service, .. } in &self.lines {
             if directory.office(office).is_none() {
-                return Err(wrong(
+                return Err(line_error(
                     *number,
                     &format!("нет офиса «{office}»"),
                     &format!("there is no office «{office}»"),
                 ));
             }
             if !service.is_empty() && catalogue.service(service).is_none() {
-                return Err(wrong(
+                return Err(line_error(
                     *number,
                     &format!("нет услуги «{service}»"),
                     &format!("there is no service «{service}»"),

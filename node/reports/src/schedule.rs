@@ -2,8 +2,8 @@
 
 use crate::{
     Period,
-    definition::Several,
-    error::{expect_code, fault, from_toml},
+    definition::OneOrMany,
+    error::{expect_code, from_toml, invalid_file},
     files::Format,
 };
 use okno_domain::{
@@ -44,13 +44,13 @@ struct FileV1 {
     report: String,
     every: Every,
     hour: Option<u8>,
-    to: Several,
+    to: OneOrMany,
     channel: Option<String>,
     format: Option<Format>,
     #[serde(default)]
-    group: Several,
+    group: OneOrMany,
     #[serde(default)]
-    filter: BTreeMap<String, Several>,
+    filter: BTreeMap<String, OneOrMany>,
 }
 
 impl Schedule {
@@ -62,14 +62,18 @@ impl Schedule {
         to.dedup();
         if !(1..=RECIPIENTS_MAX).contains(&to.len()) {
             let russian = format!("нужно от 1 до {RECIPIENTS_MAX} адресов");
-            return Err(fault("to", &russian, &format!("expected 1 to {RECIPIENTS_MAX} addresses")));
+            return Err(invalid_file("to", &russian, &format!("expected 1 to {RECIPIENTS_MAX} addresses")));
         }
-        if let Some(wrong) = to.iter().find(|address| validators::email(address).is_err()) {
-            return Err(fault("to", &format!("«{wrong}» — не адрес"), &format!("«{wrong}» is no address")));
+        if let Some(invalid) = to.iter().find(|address| validators::email(address).is_err()) {
+            return Err(invalid_file(
+                "to",
+                &format!("«{invalid}» — не адрес"),
+                &format!("«{invalid}» is no address"),
+            ));
         }
         let hour = file.hour.unwrap_or(7);
         if hour > 23 {
-            return Err(fault("hour", "от 0 до 23", "expected 0 to 23"));
+            return Err(invalid_file("hour", "от 0 до 23", "expected 0 to 23"));
         }
         Ok(Self {
             code: file.code,

@@ -2,15 +2,15 @@
 //! organisation access.
 
 use crate::{
-    definition::Several,
+    definition::OneOrMany,
     dimension::{Base, Dimension, Filter},
-    error::{expect_code, fault, from_toml},
+    error::{expect_code, from_toml, invalid_file},
 };
 use okno_domain::{catalogue::Catalogue, directory::Directory, entity::Refusal};
 use serde::Deserialize;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Sight {
+pub enum Visibility {
     All,
     /// The caller sees the facts of these offices, plus the facts of these authorities in any office.
     Some {
@@ -19,7 +19,7 @@ pub enum Sight {
     },
 }
 
-impl Sight {
+impl Visibility {
     /// Returns true if the caller may see officers. A caller with access by authority may not, because it
     /// sees into offices that are not its own.
     pub fn sees_officers(&self) -> bool {
@@ -27,7 +27,7 @@ impl Sight {
     }
 
     /// Returns true if the caller may see any facts of this office.
-    pub fn reaches(&self, office: &str) -> bool {
+    pub fn includes_office(&self, office: &str) -> bool {
         match self {
             Self::All => true,
             Self::Some { offices, authorities } => {
@@ -61,9 +61,9 @@ pub struct Partner {
 struct FileV1 {
     code: String,
     #[serde(default)]
-    offices: Several,
+    offices: OneOrMany,
     #[serde(default)]
-    authorities: Several,
+    authorities: OneOrMany,
 }
 
 impl Partner {
@@ -73,7 +73,7 @@ impl Partner {
         let this =
             Self { code: file.code, offices: file.offices.list(), authorities: file.authorities.list() };
         if this.offices.is_empty() && this.authorities.is_empty() {
-            return Err(fault(
+            return Err(invalid_file(
                 "offices",
                 "назовите офисы или ведомства (authorities)",
                 "name offices or authorities",
@@ -88,14 +88,14 @@ impl Partner {
             self.offices.iter().find(|code| directory.office(code).is_none()).map(|code| ("offices", code));
         let authority = self.authorities.iter().find(|code| catalogue.authority(code).is_none());
         match office.or(authority.map(|code| ("authorities", code))) {
-            Some((place, code)) => {
-                Err(fault(place, &format!("нет «{code}»"), &format!("there is no «{code}»")))
+            Some((location, code)) => {
+                Err(invalid_file(location, &format!("нет «{code}»"), &format!("there is no «{code}»")))
             }
             None => Ok(()),
         }
     }
 
-    pub fn sight(self) -> Sight {
-        Sight::Some { offices: self.offices, authorities: self.authorities }
+    pub fn visibility(self) -> Visibility {
+        Visibility::Some { offices: self.offices, authorities: self.authorities }
     }
 }

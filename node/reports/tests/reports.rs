@@ -8,7 +8,9 @@
 
 use jiff::civil::{Date, date};
 use okno_domain::{
-    case::{self, DueDates, Life, Mark, Opened, Opening, Outcome, Stamp, State, Step, StepRecord, Stepped},
+    case::{
+        self, DueDates, Lifecycle, Marker, Opened, Opening, Outcome, Stamp, State, Step, StepRecord, Stepped,
+    },
     catalogue::{Catalogue, Deadline, ServiceDeadlines},
     directory::{self, Directory, Office},
     entity::{Entity, EntityRef, Kind, Principal},
@@ -16,15 +18,15 @@ use okno_domain::{
     time::{local_hour_ms, plus_days},
 };
 use okno_reports::{
-    Definition, Error, Fact, FactKind, Period, Question, Sight, Store, Table, View, definition, export,
-    extract::{Entry, Extractor, Past},
-    figures,
+    Definition, Error, Fact, FactKind, Period, ReportRequest, Store, Table, View, Visibility, definition,
+    export,
+    extract::{Entry, Extractor, JournalHistory},
     files::{self, Format},
-    labels::Words,
-    measure,
+    labels::Labeler,
+    measure, measure_values,
     plan::Plan,
     schedule::Schedule,
-    store::Place,
+    store::JournalPosition,
 };
 use std::{fs, process::Command, sync::Arc};
 
@@ -38,7 +40,7 @@ fn march(day: i8) -> Date {
 #[derive(Default)]
 struct Journal(Vec<(i64, EntityRef, Vec<AnyEvent>)>);
 
-impl Past for Journal {
+impl JournalHistory for Journal {
     fn replay(&self, entity: &EntityRef, before: u64, each: &mut dyn FnMut(Entry<'_>)) -> Result<(), Error> {
         self.entries().filter(|entry| entry.entity == entity && entry.index < before).for_each(each);
         Ok(())
@@ -82,11 +84,11 @@ impl Journal {
         let (mut extractor, mut facts) = (Extractor::new(self, after).unwrap(), Vec::new());
         self.entries()
             .filter(|entry| entry.index > after)
-            .for_each(|entry| extractor.take(entry, self, &mut facts).unwrap());
+            .for_each(|entry| extractor.process(entry, self, &mut facts).unwrap());
         facts
     }
 
-    fn tell(&mut self, case: &Case, day: i8, event: case::Event) {
+    fn append(&mut self, case: &Case, day: i8, event: case::Event) {
         self.0.push((
             at(day),
             EntityRef { kind: Kind::Case, id: case.id.clone() },
@@ -94,14 +96,14 @@ impl Journal {
         ));
     }
 
-    fn step(&mut self, case: &mut Case, day: i8, step: Step, life: Life, cleared: &[Mark]) {
+    fn step(&mut self, case: &mut Case, day: i8, step: Step, life: Lifecycle, cleared: &[Marker]) {
         let (from, to) = (case.state, life.state());
         let record =
             Arc::new(StepRecord { number: 1, step, from, to, stamp: stamp(at(day)), warnings: Vec::new() });
         let stepped =
             Stepped { record, life, due: Some(case.due.clone()), request: None, cleared: cleared.to_vec() };
         case.state = to;
-        self.tell(case, day, case::Event::Stepped(Box::new(stepped)));
+        self.append(case, day, case::Event::Stepped(Box::new(stepped)));
     }
 
     /// Accepts a case on 2 March with a deadline of 12 March.
@@ -121,23 +123,23 @@ impl Journal {
             stamp: stamp(at(2)),
             warnings: Vec::new(),
         };
-        self.tell(&case, 2, case::Event::Opened(Box::new(opened)));
-        self.step(&mut case, 2, Step::Accept, Life::Accepted, &[]);
+        self.append(&case, 2, case::Event::Opened(Box::new(opened)));
+        self.step(&mut case, 2, Step::Accept, Lifecycle::Accepted, &[]);
         case
     }
 
     fn ready(&mut self, case: &mut Case, day: i8) {
-        let life = Life::ReadyForIssue { since_ms: at(day), outcome: Outcome::Result, keep_until: None };
+        let life = Lifecycle::ReadyForIssue { since_ms: at(day), outcome: Outcome::Result, keep_until: None };
         self.step(case, day, Step::MakeReady { note: String::new() }, life, &[]);
     }
 
-    fn recount(&mut self, case: &mut Case, day: i8, last: i8, cleared: &[Mark]) {
+    fn recount(&mut self, case: &mut Case, day: i8, last: i8, cleared: &[Marker]) {
         case.due.deadlines.ready.date = march(last);
         self.step(
             case,
             day,
             Step::Recount { catalogue: 2, before: None, after: None },
-            Life::Accepted,
+            Lifecycle::Accepted,
             cleared,
         );
     }
@@ -153,19 +155,20 @@ impl Journal {
         (3..).zip(&mut cases[..9]).for_each(|(day, case)| journal.ready(case, day));
         cases[9..]
             .iter()
-            .for_each(|case| journal.tell(case, 13, case::Event::Marked { mark: Mark::DeadlinePassed }));
-        journal.recount(&mut cases[10], 16, 20, &[Mark::DeadlinePassed]);
+            .for_each(|case| journal.append(case, 13, case::Event::Marked { mark: Marker::DeadlinePassed }));
+        journal.recount(&mut cases[10], 16, 20, &[Marker::DeadlinePassed]);
         journal.recount(&mut cases[11], 16, 13, &[]);
         journal.ready(&mut cases[9], 17);
-        journal.tell(&cases[0], 20, case::Event::Marked { mark: Mark::StorageOver });
+        journal.append(&cases[0], 20, case::Event::Marked { mark: Marker::StorageOver });
         journal.step(
             &mut cases[0],
             21,
             Step::MarkUnclaimed,
-            Life::Unclaimed { since_ms: at(21), outcome: Outcome::Result },
+            Lifecycle::Unclaimed { since_ms: at(21), outcome: Outcome::Result },
             &[],
         );
-        let issued = Life::Issued { at_ms: at(23), outcome: Outcome::Result, received_by: String::new() };
+        let issued =
+            Lifecycle::Issued { at_ms: at(23), outcome: Outcome::Result, received_by: String::new() };
         journal.step(
             &mut cases[0],
             23,
@@ -180,7 +183,7 @@ impl Journal {
 fn stored(facts: &[Fact]) -> (tempfile::TempDir, Store) {
     let folder = tempfile::tempdir().unwrap();
     let mut store = Store::open(&folder.path().join("figures")).unwrap();
-    store.add(facts, Place { index: 1_000, chain: [7; 32] }).unwrap();
+    store.add(facts, JournalPosition { index: 1_000, chain: [7; 32] }).unwrap();
     (folder, store)
 }
 
@@ -188,13 +191,21 @@ fn shipped(code: &str) -> &'static Definition {
     &definition::shipped().iter().find(|(report, _)| report.code == code).unwrap().0
 }
 
-fn question<'a>(report: &'a Definition, by: &[&str], catalogue: &'a Catalogue) -> Question<'a> {
+fn request<'a>(report: &'a Definition, by: &[&str], catalogue: &'a Catalogue) -> ReportRequest<'a> {
     let group = report.grouping(&by.iter().map(|code| (*code).to_owned()).collect::<Vec<_>>()).unwrap();
-    Question { report, period: MARCH, group, filters: Vec::new(), sight: &Sight::All, catalogue, plans: &[] }
+    ReportRequest {
+        report,
+        period: MARCH,
+        group,
+        filters: Vec::new(),
+        visibility: &Visibility::All,
+        catalogue,
+        plans: &[],
+    }
 }
 
 fn some(view: &View, period: Period, codes: &[&str]) -> Vec<Option<f64>> {
-    figures(view, &Catalogue::empty(""), period, None, codes).unwrap()
+    measure_values(view, &Catalogue::empty(""), period, None, codes).unwrap()
 }
 
 #[test]
@@ -217,15 +228,18 @@ fn terms_and_unclaimed_results_are_counted_on_the_offices_days() {
 fn a_new_calendar_corrects_the_days_on_which_cases_were_overdue_and_says_so() {
     let ((_folder, store), catalogue) = (stored(&Journal::of_march().facts_after(0)), Catalogue::empty(""));
     let (report, view) = (shipped("cases"), store.view());
-    let (column, table) =
-        (report.opening("overdue").unwrap(), question(report, &["day"], &catalogue).answer(&view).unwrap());
+    let (column, table) = (
+        report.drill_down_column("overdue").unwrap(),
+        request(report, &["day"], &catalogue).compute(&view).unwrap(),
+    );
     let corrected = table.rows.iter().filter(|row| row.corrections > 0);
     let corrected: Vec<_> =
         corrected.map(|row| (row.keys[0].as_str(), row.cells[column], row.corrections)).collect();
     assert_eq!(corrected, [("2026-03-13", Some(1.0), 2), ("2026-03-14", Some(1.0), 1)]);
     assert_eq!(Vec::from_iter(table.corrections), [(march(13), (2, at(16))), (march(14), (1, at(16)))]);
-    let opened =
-        question(report, &["day"], &catalogue).open(&view, column, &["2026-03-13".into()], 0, 10).unwrap();
+    let opened = request(report, &["day"], &catalogue)
+        .drill_down(&view, column, &["2026-03-13".into()], 0, 10)
+        .unwrap();
     assert_eq!((opened.total, &opened.facts[0].0.subject), (1, &uuid::Uuid::from_u64_pair(7, 9).to_string()));
 }
 
@@ -233,22 +247,23 @@ fn a_new_calendar_corrects_the_days_on_which_cases_were_overdue_and_says_so() {
 fn what_an_office_tells_days_late_lands_on_its_own_day() {
     let mut journal = Journal::of_march();
     journal.0.truncate(1);
-    let (mut quick, mut lying, mut withdrawn) = (journal.accept(1), journal.accept(2), journal.accept(3));
-    journal.ready(&mut lying, 3);
+    let (mut quick, mut uncollected, mut withdrawn) =
+        (journal.accept(1), journal.accept(2), journal.accept(3));
+    journal.ready(&mut uncollected, 3);
     journal.step(
         &mut withdrawn,
         4,
         Step::Withdraw { reason: String::new() },
-        Life::Withdrawn { reason: String::new() },
+        Lifecycle::Withdrawn { reason: String::new() },
         &[],
     );
-    journal.tell(&quick, 13, case::Event::Marked { mark: Mark::DeadlinePassed });
-    journal.tell(&lying, 14, case::Event::Marked { mark: Mark::StorageOver });
+    journal.append(&quick, 13, case::Event::Marked { mark: Marker::DeadlinePassed });
+    journal.append(&uncollected, 14, case::Event::Marked { mark: Marker::StorageOver });
     // The office's link is restored on the 14th, and its offline actions are synced.
-    let life = Life::ReadyForIssue { since_ms: at(10), outcome: Outcome::Result, keep_until: None };
-    journal.step(&mut quick, 10, Step::MakeReady { note: String::new() }, life, &[Mark::DeadlinePassed]);
-    for (case, cleared) in [(&mut lying, &[Mark::StorageOver][..]), (&mut withdrawn, &[])] {
-        let life = Life::Issued { at_ms: at(11), outcome: Outcome::Result, received_by: String::new() };
+    let life = Lifecycle::ReadyForIssue { since_ms: at(10), outcome: Outcome::Result, keep_until: None };
+    journal.step(&mut quick, 10, Step::MakeReady { note: String::new() }, life, &[Marker::DeadlinePassed]);
+    for (case, cleared) in [(&mut uncollected, &[Marker::StorageOver][..]), (&mut withdrawn, &[])] {
+        let life = Lifecycle::Issued { at_ms: at(11), outcome: Outcome::Result, received_by: String::new() };
         journal.step(case, 11, Step::Issue { received_by: String::new(), paper_copy: false }, life, cleared);
     }
     let (folder, store) = stored(&journal.facts_after(0));
@@ -300,7 +315,7 @@ fn the_script_and_the_manual_know_every_figure_and_the_script_counts_alike() {
         let counted: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
         for figure in measure::ALL {
             assert!(manual.contains(&format!("`{}`", figure.code)), "{} is not in the manual", figure.code);
-            if figure.counts() {
+            if figure.counts_facts() {
                 let theirs =
                     counted["total"].get(figure.code).unwrap_or_else(|| panic!("no {}", figure.code));
                 assert_eq!(some(&store.view(), period, &[figure.code]), [theirs.as_f64()], "{}", figure.code);
@@ -315,7 +330,7 @@ fn the_script_and_the_manual_know_every_figure_and_the_script_counts_alike() {
 fn a_store_goes_on_from_what_was_saved_and_notices_damage() {
     let facts = Journal::of_march().facts_after(0);
     let (folder, mut store) = stored(&facts[..5]);
-    let (path, place) = (folder.path().join("figures"), Place { index: 2_000, chain: [8; 32] });
+    let (path, place) = (folder.path().join("figures"), JournalPosition { index: 2_000, chain: [8; 32] });
     store.save().unwrap();
     let before = store.view();
     store.add(&facts[5..], place).unwrap();
@@ -334,7 +349,7 @@ fn a_store_goes_on_from_what_was_saved_and_notices_damage() {
     other[0].officer = "boris".into();
     let found = store.view().compare(MARCH, &(0..=2_000), &other).unwrap();
     assert_eq!(
-        Vec::from_iter(found.iter().map(|one| (one.day, one.only_kept, one.only_given))),
+        Vec::from_iter(found.iter().map(|one| (one.day, one.only_stored, one.only_derived))),
         [(march(2), 1, 1)]
     );
     assert!(store.is_damaged());
@@ -352,7 +367,7 @@ fn a_store_goes_on_from_what_was_saved_and_notices_damage() {
     }
     let state = fs::read(path.join("state")).unwrap();
     fs::write(path.join("state"), &state[..state.len() - 1]).unwrap();
-    assert_eq!(Store::open(&path).unwrap().place(), Place::default());
+    assert_eq!(Store::open(&path).unwrap().place(), JournalPosition::default());
     assert_eq!(fs::read_dir(&path).unwrap().count(), 0);
 }
 
@@ -364,17 +379,17 @@ fn marks_are_not_opened_and_those_of_two_visitors_have_no_average() {
             detail: (n % 5).to_string(),
             value: Some(4),
             good: true,
-            ..Fact::new(FactKind::Mark, march(2), "c1")
+            ..Fact::new(FactKind::Rating, march(2), "c1")
         };
         let (_folder, store) = stored(&(0..visitors * 5).map(mark).collect::<Vec<_>>());
-        question(shipped("marks"), &[], &Catalogue::empty("")).answer(&store.view()).unwrap()
+        request(shipped("marks"), &[], &Catalogue::empty("")).compute(&store.view()).unwrap()
     };
     assert_eq!(
         (&marks(2).total.cells, &marks(2).rows[0].cells),
         (&vec![Some(10.0), None, None], &vec![Some(2.0), None, None])
     );
     assert_eq!(marks(3).rows[0].cells, [3.0, 4.0, 100.0].map(Some));
-    assert!(shipped("marks").columns.iter().all(|column| !column.opens()));
+    assert!(shipped("marks").columns.iter().all(|column| !column.drill_down()));
 }
 
 const OWN: &str = r#"code = "own"
@@ -404,9 +419,9 @@ fn a_regions_report_has_groupings_filters_and_formulas_and_becomes_csv() {
     let facts = ["c1", "c2", "c2", "c3"].map(|office| Fact::new(FactKind::Accepted, march(2), office));
     let ((_folder, store), report, catalogue) =
         (stored(&facts), Definition::parse(OWN).unwrap(), Catalogue::empty(""));
-    let question = question(&report, &["zone", "day"], &catalogue);
-    let (table, directory) = (question.answer(&store.view()).unwrap(), Directory::empty(""));
-    let words = Words { english: false, catalogue: &catalogue, directory: &directory };
+    let question = request(&report, &["zone", "day"], &catalogue);
+    let (table, directory) = (question.compute(&store.view()).unwrap(), Directory::empty(""));
+    let words = Labeler { english: false, catalogue: &catalogue, directory: &directory };
     let text =
         |format| String::from_utf8(files::write(format, &question, &table, words).unwrap().content).unwrap();
     assert_eq!(
@@ -455,7 +470,7 @@ fn faults_of_a_file_are_named() {
 
 #[test]
 fn too_long_a_period_and_too_many_rows_are_refused() {
-    let period = |from, to| Period::typed(from, to, march(31)).map_err(|refusal| refusal.reason);
+    let period = |from, to| Period::parse(from, to, march(31)).map_err(|refusal| refusal.reason);
     assert_eq!((period("", ""), period("1 марта 2026", "31.03.2026")), (Ok(MARCH), Ok(MARCH)));
     assert_eq!(period("01.01.2016", ""), Err("REPORT_TOO_LARGE".into()));
     assert_eq!(
@@ -464,7 +479,7 @@ fn too_long_a_period_and_too_many_rows_are_refused() {
     );
     let facts: Vec<_> =
         (0..10_001).map(|n| Fact::new(FactKind::Accepted, march(2), &n.to_string())).collect();
-    let answer = question(shipped("cases"), &[], &Catalogue::empty("")).answer(&stored(&facts).1.view());
+    let answer = request(shipped("cases"), &[], &Catalogue::empty("")).compute(&stored(&facts).1.view());
     assert!(matches!(answer, Err(Error::Refused(refusal)) if refusal.reason == "REPORT_TOO_LARGE"));
 }
 
@@ -476,8 +491,8 @@ fn a_plan_is_spread_over_its_month() {
     .unwrap()];
     let ((_folder, store), catalogue) = (stored(&Journal::of_march().facts_after(0)), Catalogue::empty(""));
     let cells = |period| {
-        let question = Question { period, plans: &plans, ..question(shipped("plan"), &[], &catalogue) };
-        question.answer(&store.view()).unwrap().rows.into_iter().map(|row| row.cells).collect::<Vec<_>>()
+        let question = ReportRequest { period, plans: &plans, ..request(shipped("plan"), &[], &catalogue) };
+        question.compute(&store.view()).unwrap().rows.into_iter().map(|row| row.cells).collect::<Vec<_>>()
     };
     assert_eq!(cells(MARCH)[1], [1_000.0, 0.0, 0.0, -1_000.0].map(Some));
     assert_eq!(cells(Period { to: march(10), ..MARCH })[0], [10.0, 12.0, 120.0, 2.0].map(Some));

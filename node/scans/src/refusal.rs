@@ -26,7 +26,7 @@ pub enum Content {
 
 impl Content {
     /// Returns the format's name in Russian and in English.
-    fn words(self) -> (&'static str, &'static str) {
+    fn labels(self) -> (&'static str, &'static str) {
         match self {
             Self::Pdf => ("документ PDF", "a PDF document"),
             Self::Jpeg => ("изображение JPEG", "a JPEG picture"),
@@ -107,11 +107,11 @@ impl Refusal {
             Self::Empty => "Файл пуст. Отсканируйте документ ещё раз.".into(),
             Self::Misnamed { named, is } => format!(
                 "По имени это {}, а на самом деле — {}. Исправьте окончание имени или выберите другой файл.",
-                named.words().0,
-                is.words().0
+                named.labels().0,
+                is.labels().0
             ),
             Self::Unknown { is } => {
-                format!("Это {}. Принимаются PDF, JPEG, PNG, TIFF, XML и файлы подписи.", is.words().0)
+                format!("Это {}. Принимаются PDF, JPEG, PNG, TIFF, XML и файлы подписи.", is.labels().0)
             }
             Self::Encrypted => "PDF защищён паролем. Нужен файл без пароля.".into(),
             Self::Inflates => {
@@ -123,7 +123,7 @@ impl Refusal {
             Self::Damaged { is } => {
                 format!(
                     "Файл повреждён или обрезан ({}). Отсканируйте или сохраните его ещё раз.",
-                    is.words().0
+                    is.labels().0
                 )
             }
             Self::Unsupported { what } => {
@@ -148,21 +148,21 @@ impl fmt::Display for Refusal {
             Self::Misnamed { named, is } => write!(
                 out,
                 "the name says {}, but the file is {}: mend the ending of its name or choose another file",
-                named.words().1,
-                is.words().1
+                named.labels().1,
+                is.labels().1
             ),
             Self::Unknown { is } => {
                 write!(
                     out,
                     "the file is {}: PDF, JPEG, PNG, TIFF, XML and signatures are taken",
-                    is.words().1
+                    is.labels().1
                 )
             }
             Self::Encrypted => write!(out, "the PDF is encrypted with a password: one without is needed"),
             Self::Inflates => write!(out, "the file unpacks to far more than a document does"),
             Self::TooManyPages { most } => write!(out, "more than {most} pages: divide the document"),
             Self::Damaged { is } => {
-                write!(out, "the file ({}) is damaged or cut short: scan or save it again", is.words().1)
+                write!(out, "the file ({}) is damaged or cut short: scan or save it again", is.labels().1)
             }
             Self::Unsupported { what } => {
                 write!(

@@ -1,4 +1,4 @@
-//! The pipe protocol between a node and its worker process. The node sends an [`Order`] as a line of JSON,
+//! The pipe protocol between a node and its worker process. The node sends an [`JobRequest`] as a line of JSON,
 //! then each file in chunks. After reading everything, the worker sends an [`Answer`] as a line of JSON, then
 //! the result's bytes.
 
@@ -10,7 +10,7 @@ use std::io::{self, Read};
 pub const PIECE_BYTES: usize = 64 * 1024;
 
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Order {
+pub struct JobRequest {
     pub limits: Limits,
     pub job: Job,
 }

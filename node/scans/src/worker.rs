@@ -2,7 +2,7 @@
 
 use crate::{
     Others, Page, Recognised, Refusal, SUBCOMMAND, Size,
-    wire::{Answer, Job, Order, PIECE_BYTES},
+    wire::{Answer, Job, JobRequest, PIECE_BYTES},
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -76,7 +76,7 @@ pub enum Error {
 pub struct Worker {
     program: PathBuf,
     limits: Limits,
-    places: Arc<Places>,
+    slots: Arc<Slots>,
 }
 
 impl Worker {
@@ -87,7 +87,7 @@ impl Worker {
 
     /// Creates a worker that runs `program` with the single argument [`SUBCOMMAND`].
     pub fn of(program: impl Into<PathBuf>, limits: Limits) -> Self {
-        Self { program: program.into(), limits, places: Arc::default() }
+        Self { program: program.into(), limits, slots: Arc::default() }
     }
 
     /// Reads a whole file and recognises its type by content. Refuses it if the extension of `name` implies
@@ -129,7 +129,7 @@ impl Worker {
         files: impl IntoIterator<Item = io::Result<R>>,
         output: &mut impl Write,
     ) -> Result<Answer, Error> {
-        let _place = self.places.take(&self.limits).ok_or(Error::Busy)?;
+        let _place = self.slots.take(&self.limits).ok_or(Error::Busy)?;
         let mut child = Command::new(&self.program)
             .arg0("okno")
             .arg(SUBCOMMAND)
@@ -145,23 +145,23 @@ impl Worker {
         let (group, pipes) = (child.id(), child.stdin.take().zip(child.stdout.take()));
         let (done, clock) = mpsc::channel::<()>();
         let time = self.limits.time;
-        let (said, late) = std::thread::scope(|scope| {
+        let (outcome, late) = std::thread::scope(|scope| {
             let watch = scope.spawn(move || {
                 let late = clock.recv_timeout(time) == Err(RecvTimeoutError::Timeout);
-                end(group);
+                kill_group(group);
                 late
             });
-            let said =
+            let outcome =
                 pipes.ok_or_else(|| Error::from(io::Error::other("no pipes"))).and_then(|(to, from)| {
-                    feed(to, &Order { limits: self.limits, job }, files)?;
-                    hear(from, self.limits.output, output)
+                    feed(to, &JobRequest { limits: self.limits, job }, files)?;
+                    read_answer(from, self.limits.output, output)
                 });
             drop(done);
-            (said, watch.join().unwrap_or(false))
+            (outcome, watch.join().unwrap_or(false))
         });
         // Reap the child only now, so that its id cannot be reused before the group is killed.
         let status = child.wait()?;
-        match said? {
+        match outcome? {
             Some(Answer::Refused(refusal)) => Err(refusal.into()),
             Some(Answer::Failed(why)) => Err(io::Error::other(why).into()),
             Some(answer) => Ok(answer),
@@ -182,7 +182,7 @@ impl Worker {
 
 /// Ends the process and the `pdftoppm` that it may have started.
 #[allow(unsafe_code)]
-fn end(group: u32) {
+fn kill_group(group: u32) {
     if let Ok(group) = libc::pid_t::try_from(group) {
         // SAFETY: a system call without pointers. The group is that of a child that nobody has waited for yet.
         unsafe { libc::killpg(group, libc::SIGKILL) };
@@ -193,7 +193,7 @@ fn end(group: u32) {
 /// or exit status is more informative.
 fn feed<R: Read>(
     mut to: ChildStdin,
-    order: &Order,
+    order: &JobRequest,
     files: impl IntoIterator<Item = io::Result<R>>,
 ) -> io::Result<()> {
     let mut line = serde_json::to_vec(order)?;
@@ -223,7 +223,7 @@ fn feed<R: Read>(
 
 /// Reads the answer and copies its result to `output`. Returns `None` if the process ended before sending all
 /// of it.
-fn hear(from: ChildStdout, most: u64, output: &mut impl Write) -> Result<Option<Answer>, Error> {
+fn read_answer(from: ChildStdout, most: u64, output: &mut impl Write) -> Result<Option<Answer>, Error> {
     let mut from = BufReader::with_capacity(PIECE_BYTES, from);
     let mut line = Vec::new();
     from.by_ref().take(ANSWER_BYTES_MAX).read_until(b'\n', &mut line)?;
@@ -236,16 +236,16 @@ fn hear(from: ChildStdout, most: u64, output: &mut impl Write) -> Result<Option<
 }
 
 #[derive(Debug, Default)]
-struct Places {
+struct Slots {
     /// The numbers of running and of waiting jobs.
     count: Mutex<(usize, usize)>,
     freed: Condvar,
 }
 
-struct Place<'a>(&'a Places);
+struct Slot<'a>(&'a Slots);
 
-impl Places {
-    fn take(&self, limits: &Limits) -> Option<Place<'_>> {
+impl Slots {
+    fn take(&self, limits: &Limits) -> Option<Slot<'_>> {
         let mut count = self.count.lock().unwrap_or_else(PoisonError::into_inner);
         if count.1 >= WAITING_MAX {
             return None;
@@ -258,12 +258,12 @@ impl Places {
         count.1 -= 1;
         (count.0 < limits.at_once).then(|| {
             count.0 += 1;
-            Place(self)
+            Slot(self)
         })
     }
 }
 
-impl Drop for Place<'_> {
+impl Drop for Slot<'_> {
     fn drop(&mut self) {
         self.0.count.lock().unwrap_or_else(PoisonError::into_inner).0 -= 1;
         self.0.freed.notify_one();

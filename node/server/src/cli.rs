@@ -8,7 +8,7 @@ use crate::{
     verify,
 };
 use clap::{Args, CommandFactory, Parser, Subcommand};
-use okno_infra::{chain, settings::Override};
+use okno_infra::{error_chain, settings::Override};
 use okno_program::man_pages;
 use okno_proto::address::Address;
 use okno_scans::{SUBCOMMAND as SCAN_WORKER, serve as scan_worker};
@@ -122,21 +122,21 @@ pub fn run() -> ExitCode {
     let cli = Cli::parse();
     let outcome = match cli.command {
         Command::Init(arguments) => init(&arguments),
-        Command::Move(arguments) => tell_moves(&arguments),
+        Command::Move(arguments) => move_members(&arguments),
         Command::Serve(arguments) => serve(&arguments),
         Command::CheckConfig(arguments) => check_config(&arguments),
         Command::Verify(arguments) => verify(&arguments),
         Command::Certificates(arguments) => certificates::run(&arguments)
-            .map_err(|error| Refusal { code: REFUSED, text: format!("{error:#}") }),
+            .map_err(|error| CommandError { code: REFUSED, text: format!("{error:#}") }),
         Command::Dev(arguments) => return okno_dev::run(&arguments),
         Command::ScanWorker => return scan_worker(),
         Command::Paper { into } => {
-            man_pages::write(Cli::command(), &into).map_err(|error| Refusal::of(&error))
+            man_pages::write(Cli::command(), &into).map_err(|error| CommandError::from_error(&error))
         }
     };
     match outcome {
         Ok(()) => ExitCode::SUCCESS,
-        Err(Refusal { code, text }) => {
+        Err(CommandError { code, text }) => {
             eprintln!("okno: {text}");
             ExitCode::from(code)
         }
@@ -144,23 +144,24 @@ pub fn run() -> ExitCode {
 }
 
 /// The exit code and error message of a failed command.
-struct Refusal {
+struct CommandError {
     code: u8,
     text: String,
 }
 
-impl Refusal {
-    fn of(error: &dyn std::error::Error) -> Self {
-        Self { code: REFUSED, text: chain(error) }
+impl CommandError {
+    fn from_error(error: &dyn std::error::Error) -> Self {
+        Self { code: REFUSED, text: error_chain(error) }
     }
 }
 
-fn load(arguments: &SettingsArgs) -> Result<Settings, Refusal> {
+fn load(arguments: &SettingsArgs) -> Result<Settings, CommandError> {
     load_from(&arguments.config, &arguments.set)
 }
 
-fn load_from(path: &Path, set: &[String]) -> Result<Settings, Refusal> {
-    let usage = |error: okno_infra::settings::SettingsError| Refusal { code: USAGE, text: chain(&error) };
+fn load_from(path: &Path, set: &[String]) -> Result<Settings, CommandError> {
+    let usage =
+        |error: okno_infra::settings::SettingsError| CommandError { code: USAGE, text: error_chain(&error) };
     let mut overrides = Override::from_environment(std::env::vars());
     for flag in set {
         overrides.push(Override::from_flag(flag).map_err(usage)?);
@@ -168,20 +169,22 @@ fn load_from(path: &Path, set: &[String]) -> Result<Settings, Refusal> {
     crate::settings::load(Some(path), &overrides).map_err(usage)
 }
 
-fn members(list: &str) -> Result<Vec<Member>, Refusal> {
-    let usage = |detail| Refusal { code: USAGE, text: format!("--members: {detail}") };
+fn members(list: &str) -> Result<Vec<Member>, CommandError> {
+    let usage = |detail| CommandError { code: USAGE, text: format!("--members: {detail}") };
     okno_ops::members::parse(list).map_err(usage)
 }
 
-fn init(arguments: &InitArgs) -> Result<(), Refusal> {
+fn init(arguments: &InitArgs) -> Result<(), CommandError> {
     let settings = match &arguments.config {
         Some(path) => Some(load_from(path, &[])?),
         None => None,
     };
-    let missing =
-        |what: &str| Refusal { code: USAGE, text: format!("{what} is neither given nor in the settings") };
+    let missing = |what: &str| CommandError {
+        code: USAGE,
+        text: format!("{what} is neither given nor in the settings"),
+    };
     let from_settings = settings.as_ref();
-    let plan = data::InitPlan {
+    let plan = data::InitOptions {
         directory: arguments
             .dir
             .clone()
@@ -198,37 +201,39 @@ fn init(arguments: &InitArgs) -> Result<(), Refusal> {
         members: members(&arguments.members)?,
         join: arguments.join,
     };
-    let made = data::init(&plan).map_err(|error| Refusal::of(&error))?;
+    let identity = data::init(&plan).map_err(|error| CommandError::from_error(&error))?;
     println!(
         "node {} of cluster {} made in {}, incarnation {}",
-        made.node_id,
-        made.cluster,
+        identity.node_id,
+        identity.cluster,
         plan.directory.display(),
-        made.incarnation
+        identity.incarnation
     );
-    if let Some(doubt) = from_settings.and_then(|settings| other_port(&made, settings.peers.listen.port())) {
-        eprintln!("okno: {doubt}");
+    if let Some(warning) =
+        from_settings.and_then(|settings| port_mismatch(&identity, settings.peers.listen.port()))
+    {
+        eprintln!("okno: {warning}");
     }
     Ok(())
 }
 
 /// Returns a warning if the node's port in the member list differs from the port on which it listens for
 /// peers. Such a setup works only behind a port mapping.
-fn other_port(made: &IdentityRecord, listens: u16) -> Option<String> {
-    let own = made.members.iter().find(|member| member.node_id == made.node_id)?;
-    let told: Address = own.peer_address.parse().ok()?;
-    (told.port() != listens).then(|| {
+fn port_mismatch(identity: &IdentityRecord, listen_port: u16) -> Option<String> {
+    let own = identity.members.iter().find(|member| member.node_id == identity.node_id)?;
+    let advertised: Address = own.peer_address.parse().ok()?;
+    (advertised.port() != listen_port).then(|| {
         format!(
-            "ATTENTION: the members look for this node at {told}, and the settings let it listen for them on port \
-             {listens} (peers.listen)"
+            "ATTENTION: the members look for this node at {advertised}, and the settings let it listen for them on port \
+             {listen_port} (peers.listen)"
         )
     })
 }
 
-fn tell_moves(arguments: &MoveArgs) -> Result<(), Refusal> {
+fn move_members(arguments: &MoveArgs) -> Result<(), CommandError> {
     let members = members(&arguments.members)?;
     let directory = directory(arguments.dir.as_ref(), &arguments.settings)?;
-    let moves = moves::tell(&directory, &members).map_err(|error| Refusal::of(&error))?;
+    let moves = moves::store(&directory, &members).map_err(|error| CommandError::from_error(&error))?;
     for Move { node_id, from, to } in &moves {
         println!("node {node_id} is at {to} from now on (it was at {from})");
     }
@@ -243,19 +248,19 @@ fn tell_moves(arguments: &MoveArgs) -> Result<(), Refusal> {
 }
 
 /// Returns the data directory given by `--dir`, or else the one in the settings.
-fn directory(named: Option<&PathBuf>, settings: &SettingsArgs) -> Result<PathBuf, Refusal> {
+fn directory(named: Option<&PathBuf>, settings: &SettingsArgs) -> Result<PathBuf, CommandError> {
     match named {
         Some(directory) => Ok(directory.clone()),
         None => Ok(load(settings)?.node.data_dir),
     }
 }
 
-fn serve(arguments: &SettingsArgs) -> Result<(), Refusal> {
+fn serve(arguments: &SettingsArgs) -> Result<(), CommandError> {
     let settings = load(arguments)?;
-    crate::node::run(settings).map_err(|error| Refusal { code: REFUSED, text: format!("{error:#}") })
+    crate::node::run(settings).map_err(|error| CommandError { code: REFUSED, text: format!("{error:#}") })
 }
 
-fn check_config(arguments: &SettingsArgs) -> Result<(), Refusal> {
+fn check_config(arguments: &SettingsArgs) -> Result<(), CommandError> {
     let settings = load(arguments)?;
     let (faults, others): (Vec<_>, Vec<_>) =
         crate::node::check_files(&settings).into_iter().partition(|finding| finding.fault);
@@ -267,10 +272,10 @@ fn check_config(arguments: &SettingsArgs) -> Result<(), Refusal> {
         return Ok(());
     }
     let faults: Vec<String> = faults.into_iter().map(|finding| finding.text).collect();
-    Err(Refusal { code: REFUSED, text: faults.join("\nokno: ") })
+    Err(CommandError { code: REFUSED, text: faults.join("\nokno: ") })
 }
 
-fn verify(arguments: &VerifyArgs) -> Result<(), Refusal> {
+fn verify(arguments: &VerifyArgs) -> Result<(), CommandError> {
     let mut archive = arguments.security_archive.clone();
     let mut key = None;
     let directory = match &arguments.dir {
@@ -285,16 +290,16 @@ fn verify(arguments: &VerifyArgs) -> Result<(), Refusal> {
         }
     };
     let report = verify::verify(&directory, archive.as_deref(), key.as_deref())
-        .map_err(|error| Refusal::of(&error))?;
-    let text = serde_json::to_string_pretty(&report).map_err(|error| Refusal::of(&error))?;
+        .map_err(|error| CommandError::from_error(&error))?;
+    let text = serde_json::to_string_pretty(&report).map_err(|error| CommandError::from_error(&error))?;
     println!("{text}");
-    for doubt in &report.doubts {
-        eprintln!("okno: {doubt}");
+    for warning in &report.doubts {
+        eprintln!("okno: {warning}");
     }
     if report.faults.is_empty() {
         return Ok(());
     }
-    Err(Refusal { code: REFUSED, text: report.faults.join("; ") })
+    Err(CommandError { code: REFUSED, text: report.faults.join("; ") })
 }
 
 #[cfg(test)]
@@ -309,10 +314,10 @@ mod tests {
     #[test]
     fn a_port_that_nobody_listens_on_is_told() {
         let members = okno_ops::members::parse("1=a:7400,2=b:7401").expect("a list");
-        let made = |id| IdentityRecord::new(Uuid::nil(), id, Uuid::nil(), members.clone());
-        let doubt = other_port(&made(1), 7401).expect("the clients' port");
-        assert!(doubt.contains("a:7400") && doubt.contains("7401"), "{doubt}");
-        assert_eq!((other_port(&made(2), 7401), other_port(&made(3), 7401)), (None, None));
+        let identity = |id| IdentityRecord::new(Uuid::nil(), id, Uuid::nil(), members.clone());
+        let warning = port_mismatch(&identity(1), 7401).expect("the clients' port");
+        assert!(warning.contains("a:7400") && warning.contains("7401"), "{warning}");
+        assert_eq!((port_mismatch(&identity(2), 7401), port_mismatch(&identity(3), 7401)), (None, None));
     }
 
     #[test]

@@ -17,7 +17,7 @@ use crate::settings::Settings;
 use okno_ops::volume;
 use okno_storage::{
     error::{ENGINE, StorageError},
-    identity::{FileIdentityMedium, Identity, IdentityRecord, Later, Member},
+    identity::{FileIdentityMedium, Identity, IdentityExt, IdentityRecord, Member},
     rocks::{RocksEngine, RocksOptions},
 };
 use std::{
@@ -64,7 +64,7 @@ pub enum DataError {
 
 /// The parameters of `okno init`.
 #[derive(Debug, Clone)]
-pub struct InitPlan {
+pub struct InitOptions {
     pub directory: PathBuf,
     pub cluster: Uuid,
     pub node_id: u64,
@@ -76,7 +76,7 @@ pub struct InitPlan {
 
 /// Initialises a node by creating its identity and an empty database directory. Refuses a directory that
 /// contains anything other than the entries of a fresh volume, such as `lost+found`.
-pub fn init(plan: &InitPlan) -> Result<IdentityRecord, DataError> {
+pub fn init(plan: &InitOptions) -> Result<IdentityRecord, DataError> {
     let listed = plan.members.iter().any(|member| member.node_id == plan.node_id);
     if !listed && !plan.join {
         return Err(DataError::Members(format!(
@@ -96,18 +96,18 @@ pub fn init(plan: &InitPlan) -> Result<IdentityRecord, DataError> {
     if let Some(found) = volume::contents(directory).map_err(io)?.first() {
         return Err(DataError::NotEmpty { path: directory.clone(), found: found.clone() });
     }
-    close_to_strangers(directory);
+    restrict_permissions(directory);
     let _lock = Lock::take(directory)?;
     DirBuilder::new().mode(0o700).create(directory.join(DATABASE)).map_err(io)?;
     let record = IdentityRecord {
         live_directory: DATABASE.into(),
-        later: Later { joined: plan.join, ..Later::default() },
+        later: IdentityExt { joined: plan.join, ..IdentityExt::default() },
         ..IdentityRecord::new(plan.cluster, plan.node_id, Uuid::new_v4(), plan.members.clone())
     };
     // Create the identity last. A directory without one is not a node, so an interrupted init is detected.
     let identity = Identity::create(Box::new(FileIdentityMedium::new(directory.join("identity"))?), record)?;
     for name in ["lock", DATABASE, "identity"] {
-        hand_over(directory, name);
+        chown_to_owner(directory, name);
     }
     File::open(directory).and_then(|directory| directory.sync_all()).map_err(io)?;
     Ok(identity.record().clone())
@@ -115,10 +115,10 @@ pub fn init(plan: &InitPlan) -> Result<IdentityRecord, DataError> {
 
 /// Gives a file that root created to the owner of `directory`, who will run the node. Errors are ignored:
 /// some containers and mounts forbid changing the owner, and there the creator runs the node.
-fn hand_over(directory: &Path, name: &str) {
+fn chown_to_owner(directory: &Path, name: &str) {
     let path = directory.join(name);
-    if let (Ok(owner), Ok(made)) = (directory.metadata(), path.metadata())
-        && made.uid() == 0
+    if let (Ok(owner), Ok(created)) = (directory.metadata(), path.metadata())
+        && created.uid() == 0
         && owner.uid() != 0
     {
         let _ = chown(path, Some(owner.uid()), Some(owner.gid()));
@@ -126,21 +126,21 @@ fn hand_over(directory: &Path, name: &str) {
 }
 
 /// Atomically and durably writes `text` and a newline to the file `name` in `directory`.
-pub fn publish(directory: &Path, name: &str, mut text: Vec<u8>) -> io::Result<()> {
+pub fn write_atomically(directory: &Path, name: &str, mut text: Vec<u8>) -> io::Result<()> {
     text.push(b'\n');
-    let unfinished = format!("{name}.new");
-    let mut file = File::create(directory.join(&unfinished))?;
+    let temporary = format!("{name}.new");
+    let mut file = File::create(directory.join(&temporary))?;
     file.write_all(&text)?;
     file.sync_all()?;
-    hand_over(directory, &unfinished);
-    std::fs::rename(directory.join(&unfinished), directory.join(name))?;
+    chown_to_owner(directory, &temporary);
+    std::fs::rename(directory.join(&temporary), directory.join(name))?;
     File::open(directory)?.sync_all()
 }
 
 /// Removes the permissions of other users from `directory`, because a fresh volume is open to everyone.
 /// Errors are ignored: on some mounts, or in another user's directory, the mode cannot be changed, and the
 /// database directory has its own mode anyway.
-fn close_to_strangers(directory: &Path) {
+fn restrict_permissions(directory: &Path) {
     if let Ok(found) = directory.metadata() {
         let mode = found.permissions().mode() & !0o007;
         let _ = std::fs::set_permissions(directory, Permissions::from_mode(mode));
@@ -214,24 +214,24 @@ impl DataDirectory {
     pub fn database(&self) -> Result<(PathBuf, bool), DataError> {
         let record = self.identity.record();
         let path = self.path.join(&record.live_directory);
-        let gone = |path, detail: &str| StorageError::Directory { path, detail: detail.to_owned() };
+        let missing = |path, detail: &str| StorageError::Directory { path, detail: detail.to_owned() };
         if !path.is_dir() {
-            return Err(gone(path, "the database that `identity` names is not there").into());
+            return Err(missing(path, "the database that `identity` names is not there").into());
         }
         // RocksDB creates and syncs `CURRENT`, which names the manifest, when it first opens a database.
-        let made = path.join("CURRENT").exists();
+        let created = path.join("CURRENT").exists();
         // `identity` is updated only while a database is open, so an update proves that one existed.
-        if record.sequence > 0 && !made {
+        if record.sequence > 0 && !created {
             let io = |source| DataError::Io { path: path.clone(), source };
             return Err(match std::fs::read_dir(&path).map_err(io)?.next() {
-                None => gone(path, "the database that `identity` names is empty").into(),
+                None => missing(path, "the database that `identity` names is empty").into(),
                 Some(_) => {
                     let detail = "its file CURRENT is missing".to_owned();
                     StorageError::Corrupt { what: ENGINE, detail }.into()
                 }
             });
         }
-        Ok((path, made))
+        Ok((path, created))
     }
 
     pub fn open_engine(&self, options: &RocksOptions) -> Result<RocksEngine, DataError> {
@@ -248,8 +248,8 @@ impl DataDirectory {
 pub(crate) mod tests {
     use super::*;
 
-    fn plan(directory: &Path, node_id: u64) -> InitPlan {
-        InitPlan {
+    fn plan(directory: &Path, node_id: u64) -> InitOptions {
+        InitOptions {
             directory: directory.to_owned(),
             cluster: Uuid::from_u128(7),
             node_id,
@@ -259,12 +259,12 @@ pub(crate) mod tests {
     }
 
     fn open(directory: &Path) -> Result<DataDirectory, DataError> {
-        unlocked(|| DataDirectory::open(directory))
+        retry_while_locked(|| DataDirectory::open(directory))
     }
 
     /// Retries `open` until the lock is free. A child process forked by a concurrent test inherits the lock
     /// until it calls exec.
-    pub(crate) fn unlocked<T>(open: impl Fn() -> Result<T, DataError>) -> Result<T, DataError> {
+    pub(crate) fn retry_while_locked<T>(open: impl Fn() -> Result<T, DataError>) -> Result<T, DataError> {
         let until = std::time::Instant::now() + std::time::Duration::from_secs(10);
         loop {
             match open() {
@@ -280,11 +280,11 @@ pub(crate) mod tests {
     fn init_makes_a_node_once() {
         let root = tempfile::tempdir().expect("directory");
         let path = root.path().join("data");
-        let made = init(&plan(&path, 2)).expect("made");
-        assert_eq!((made.cluster, made.node_id, made.members.len()), (Uuid::from_u128(7), 2, 3));
+        let created = init(&plan(&path, 2)).expect("made");
+        assert_eq!((created.cluster, created.node_id, created.members.len()), (Uuid::from_u128(7), 2, 3));
         assert!(matches!(init(&plan(&path, 2)), Err(DataError::NotEmpty { .. })), "an id is made once");
         let opened = open(&path).expect("opened");
-        assert_eq!(opened.identity.record().incarnation, made.incarnation);
+        assert_eq!(opened.identity.record().incarnation, created.incarnation);
         assert!(matches!(DataDirectory::open(&path), Err(DataError::Locked { .. })), "one process at a time");
         drop(opened);
         assert!(open(&path).is_ok(), "the lock goes with its holder");
@@ -332,7 +332,7 @@ pub(crate) mod tests {
     fn a_node_stands_in_its_member_list_or_joins() {
         let root = tempfile::tempdir().expect("directory");
         assert!(init(&plan(&root.path().join("d"), 4)).is_err(), "a node outside of its member list");
-        let join = |id| InitPlan { join: true, ..plan(&root.path().join(format!("j{id}")), id) };
+        let join = |id| InitOptions { join: true, ..plan(&root.path().join(format!("j{id}")), id) };
         assert!(init(&join(2)).is_err(), "a founder does not join");
         assert!(init(&join(4)).expect("made").later.joined);
     }

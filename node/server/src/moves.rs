@@ -3,17 +3,17 @@
 //!
 //! The addresses are stored in `moved.json` in the data directory. The member list in `identity` cannot
 //! change, because the hash chain starts from it, and only the cluster may change the replicated member
-//! table. The file applies until a leader commits a later move ([`okno_cluster::Moved`]), which a leader that
+//! table. The file applies until a leader commits a later move ([`okno_cluster::AddressOverrides`]), which a leader that
 //! has the file does automatically. The file therefore never needs to be removed, and a cluster recovered
 //! from these data ignores it.
 
 use crate::data::{self, DataDirectory, DataError};
-use okno_cluster::{Moved, core::pins};
+use okno_cluster::{AddressOverrides, core::pins};
 use okno_storage::{
     engine::Engine,
     identity::{IdentityRecord, Member},
     log::LogStore,
-    members::{MemberChange, Members, Place},
+    members::{LogPosition, MemberChange, Members},
     memory::MemoryEngine,
     rocks::{RocksEngine, RocksOptions},
     state::{Genesis, StateStore},
@@ -26,10 +26,10 @@ use uuid::Uuid;
 const FILE: &str = "moved.json";
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Note {
+struct MovedFile {
     cluster: Uuid,
     /// The term and index of the last log entry when the addresses were given.
-    since: Place,
+    since: LogPosition,
     members: BTreeMap<u64, String>,
 }
 
@@ -44,24 +44,24 @@ pub struct Move {
 /// Stores new addresses for `members` in a stopped node's data directory. Members that are not listed retain
 /// theirs. Returns the changes relative to the member table. If there are none, also discards any addresses
 /// stored earlier.
-pub fn tell(directory: &Path, members: &[Member]) -> Result<Vec<Move>, DataError> {
+pub fn store(directory: &Path, members: &[Member]) -> Result<Vec<Move>, DataError> {
     let data = DataDirectory::open(directory)?;
     let record = data.identity.record();
-    let (table, since) = known(&data, record)?;
-    if let Some(stranger) = members.iter().find(|m| table.get(m.node_id).is_none()) {
+    let (table, since) = read_members(&data, record)?;
+    if let Some(unknown) = members.iter().find(|m| table.get(m.node_id).is_none()) {
         let ids: Vec<u64> = table.current.iter().map(|m| m.node_id).collect();
         return Err(DataError::Members(format!(
             "node {} is none of them: they are {ids:?}",
-            stranger.node_id
+            unknown.node_id
         )));
     }
     let addresses: BTreeMap<_, _> = members.iter().map(|m| (m.node_id, m.peer_address.clone())).collect();
     table
         .check(&MemberChange::Move { addresses: addresses.clone(), term: 0 })
         .map_err(|refusal| DataError::Members(refusal.to_string()))?;
-    let told = Moved { since: since.max(table.moved_at), addresses };
-    let open = told.open(&table);
-    if open.is_empty() {
+    let stored = AddressOverrides { since: since.max(table.moved_at), addresses };
+    let pending = stored.pending(&table);
+    if pending.is_empty() {
         match std::fs::remove_file(directory.join(FILE)) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
                 return Err(DataError::Io { path: directory.join(FILE), source: error });
@@ -69,40 +69,42 @@ pub fn tell(directory: &Path, members: &[Member]) -> Result<Vec<Move>, DataError
             _ => return Ok(Vec::new()),
         }
     }
-    let note = Note { cluster: record.cluster, since: told.since, members: told.addresses };
-    let text = serde_json::to_vec_pretty(&note).expect("numbers and texts have a JSON form");
-    data::publish(directory, FILE, text)
+    let contents = MovedFile { cluster: record.cluster, since: stored.since, members: stored.addresses };
+    let text = serde_json::to_vec_pretty(&contents).expect("numbers and texts have a JSON form");
+    data::write_atomically(directory, FILE, text)
         .map_err(|source| DataError::Io { path: directory.join(FILE), source })?;
     let from = |id| table.get(id).map(|m| m.peer_address.clone()).unwrap_or_default();
-    Ok(open.into_iter().map(|(node_id, to)| Move { node_id, from: from(node_id), to }).collect())
+    Ok(pending.into_iter().map(|(node_id, to)| Move { node_id, from: from(node_id), to }).collect())
 }
 
 /// Returns this node's member table, and the term and index of its last log entry.
-fn known(data: &DataDirectory, record: &IdentityRecord) -> Result<(Members, Place), DataError> {
+fn read_members(data: &DataDirectory, record: &IdentityRecord) -> Result<(Members, LogPosition), DataError> {
     let engine: Arc<dyn Engine> = match data.database()? {
         (path, true) => Arc::new(RocksEngine::open_read_only(path, &RocksOptions::default())?),
         _ => Arc::new(MemoryEngine::new()),
     };
     let log = LogStore::open(engine.clone())?;
     let last = log.last_index();
-    let place = (log.term(last)?.unwrap_or_default(), last);
+    let position = (log.term(last)?.unwrap_or_default(), last);
     let genesis = Genesis { chain: record.genesis_chain(), conf_state: bytes::Bytes::new() };
     let table = StateStore::open(engine, genesis)?.members()?;
-    Ok((if table.current.is_empty() { pins::initial(record) } else { table }, place))
+    Ok((if table.current.is_empty() { pins::initial(record) } else { table }, position))
 }
 
 /// Reads the addresses that `okno move` stored. Returns no addresses if the file is missing or belongs to
 /// another cluster.
-pub fn told(directory: &Path, cluster: Uuid) -> Result<Moved, DataError> {
+pub fn stored(directory: &Path, cluster: Uuid) -> Result<AddressOverrides, DataError> {
     let path = directory.join(FILE);
-    let note = match std::fs::read(&path) {
-        Ok(text) => serde_json::from_slice::<Note>(&text).map_err(io::Error::from),
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Moved::default()),
+    let contents = match std::fs::read(&path) {
+        Ok(text) => serde_json::from_slice::<MovedFile>(&text).map_err(io::Error::from),
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(AddressOverrides::default()),
         Err(error) => Err(error),
     };
-    match note {
-        Ok(note) if note.cluster == cluster => Ok(Moved { since: note.since, addresses: note.members }),
-        Ok(_) => Ok(Moved::default()),
+    match contents {
+        Ok(contents) if contents.cluster == cluster => {
+            Ok(AddressOverrides { since: contents.since, addresses: contents.members })
+        }
+        Ok(_) => Ok(AddressOverrides::default()),
         Err(source) => Err(DataError::Io { path, source }),
     }
 }
@@ -110,7 +112,7 @@ pub fn told(directory: &Path, cluster: Uuid) -> Result<Moved, DataError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::data::{InitPlan, init, tests::unlocked};
+    use crate::data::{InitOptions, init, tests::retry_while_locked};
 
     const CLUSTER: Uuid = Uuid::from_u128(7);
 
@@ -118,15 +120,15 @@ mod tests {
         okno_ops::members::parse(text).expect(text)
     }
 
-    fn tell(directory: &Path, list: &str) -> Result<Vec<Move>, DataError> {
-        unlocked(|| super::tell(directory, &members(list)))
+    fn store(directory: &Path, list: &str) -> Result<Vec<Move>, DataError> {
+        retry_while_locked(|| super::store(directory, &members(list)))
     }
 
     #[test]
     fn a_stopped_node_is_told_again_and_again() {
         let root = tempfile::tempdir().expect("directory");
         let path = root.path();
-        let plan = InitPlan {
+        let plan = InitOptions {
             directory: path.to_owned(),
             cluster: CLUSTER,
             node_id: 1,
@@ -134,20 +136,25 @@ mod tests {
             join: false,
         };
         let made = init(&plan).expect("made");
-        assert_eq!(told(path, CLUSTER).expect("reads"), Moved::default());
-        let moves = tell(path, "2=b:2,1=a:1").expect("members");
+        assert_eq!(stored(path, CLUSTER).expect("reads"), AddressOverrides::default());
+        let moves = store(path, "2=b:2,1=a:1").expect("members");
         assert_eq!(moves, [Move { node_id: 2, from: "b:1".into(), to: "b:2".into() }]);
-        assert_eq!(told(path, CLUSTER).expect("reads").addresses[&2], "b:2");
-        assert_eq!(told(path, Uuid::from_u128(8)).expect("reads"), Moved::default(), "another cluster's");
+        assert_eq!(stored(path, CLUSTER).expect("reads").addresses[&2], "b:2");
+        assert_eq!(
+            stored(path, Uuid::from_u128(8)).expect("reads"),
+            AddressOverrides::default(),
+            "another cluster's"
+        );
         // Members may take over each other's addresses.
-        assert_eq!(tell(path, "1=b:1,2=c:1,3=a:1").expect("members").len(), 3);
+        assert_eq!(store(path, "1=b:1,2=c:1,3=a:1").expect("members").len(), 3);
         for (text, why) in [("4=d:1", "they are [1, 2, 3]"), ("1=b:1", "another member's, node")] {
-            let error = tell(path, text).expect_err(text).to_string();
+            let error = store(path, text).expect_err(text).to_string();
             assert!(error.contains(why), "{text}: {error}");
         }
-        assert_eq!(tell(path, "1=a:1,2=b:1,3=c:1").expect("members"), []);
-        assert_eq!(told(path, CLUSTER).expect("reads"), Moved::default(), "all is as it was");
-        let record = unlocked(|| DataDirectory::open(path)).expect("opened").identity.record().clone();
+        assert_eq!(store(path, "1=a:1,2=b:1,3=c:1").expect("members"), []);
+        assert_eq!(stored(path, CLUSTER).expect("reads"), AddressOverrides::default(), "all is as it was");
+        let record =
+            retry_while_locked(|| DataDirectory::open(path)).expect("opened").identity.record().clone();
         assert_eq!(record, made, "the list that the hash chain begins with stays");
     }
 }

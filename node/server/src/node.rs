@@ -10,10 +10,10 @@ mod health;
 use crate::{
     certificates::listeners::{self, Sides},
     features::operations::http::{Checks, Ops, router},
-    metrics::row_counts::Population,
+    metrics::row_counts::RowCounts,
     pages, quarantine,
-    settings::{Settings, warnings::doubts},
-    stores::{Claim, Started},
+    settings::{Settings, warnings::warnings},
+    stores::{LockedDirectory, Started},
     tasks::{
         backups, case_migration, connectors, disk, feeds, office_alarms, office_leases, power, power_notes,
         report_mail, scrub, watchdog,
@@ -29,8 +29,8 @@ use okno_api::{
     features::{
         cluster::notices,
         connectors::dispatch,
-        files::{self, store::Shelf},
-        offices::servers::Machines,
+        files::{self, store::BlobStore},
+        offices::servers::OfficeServers,
         queue::board::Boards,
         reports,
         workstations::{
@@ -38,7 +38,7 @@ use okno_api::{
             attendance::{self, Attendance},
         },
     },
-    middleware::{FrontLayer, FrontState, office_proxy::PassingLayer},
+    middleware::{MiddlewareLayer, MiddlewareState, office_proxy::OfficeProxyLayer},
     node_backend::{Member, NodeBackend},
     rpc::{self, Routes},
     sessions::Sessions,
@@ -52,15 +52,15 @@ use okno_cluster::{
 use okno_infra::{
     alarms::Alarms,
     logs::{self, Logs},
-    metrics::{MethodFigures, Metrics},
+    metrics::{MethodMetrics, Metrics},
     panics,
     security_log::SecurityLog,
     systemd,
-    tls::{self, Finding, ListenerBounds, ListenerFigures, PeerDialer, Side, watch},
+    tls::{self, Finding, ListenerLimits, ListenerMetrics, PeerDialer, Side, watch},
     traces::Traces,
 };
 use okno_runtime::{Runtime, RuntimeHandle, intake::Intake};
-use okno_storage::snapshot::Home;
+use okno_storage::snapshot::DatabaseHome;
 use parking_lot::Mutex;
 use std::{
     sync::{Arc, atomic::Ordering},
@@ -78,13 +78,13 @@ use tonic_health::ServingStatus;
 /// The time that a connection has to close gracefully after it reaches its maximum age.
 const AGE_GRACE: Duration = Duration::from_secs(120);
 /// The interval between scans for connections that have outlived their maximum age.
-const AGE_LOOK_EVERY: Duration = Duration::from_secs(20);
+const AGE_SCAN_INTERVAL: Duration = Duration::from_secs(20);
 /// The number of committed but unapplied entries above which a node reports that it is not ready.
 const APPLY_LAG_MAX: u64 = 20_000;
 /// A node more than this many entries behind another member is not ready, because its reads are stale.
 const CATCHING_UP_MIN: u64 = 1_000;
 /// The timeout for transferring leadership at shutdown.
-const HAND_OVER_MAX: Duration = Duration::from_secs(3);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(3);
 /// The HTTP/2 window of a client stream. It is large enough that small calls never wait for flow control.
 const STREAM_WINDOW_BYTES: u32 = 1024 * 1024;
 const CONNECTION_WINDOW_BYTES: u32 = 4 * 1024 * 1024;
@@ -96,14 +96,14 @@ const HEADERS_BYTES_MAX: u32 = 16 * 1024;
 pub fn check_files(settings: &Settings) -> Vec<Finding> {
     let power = power::check_files(&settings.power).err().map(|error| Finding::fault(format!("{error:#}")));
     let files = power.into_iter().chain(web::check_files(&settings.web)).chain(listeners::check(settings));
-    files.chain(doubts(settings)).collect()
+    files.chain(warnings(settings)).collect()
 }
 
 /// Runs a node until a signal or a power failure stops it.
 pub fn run(settings: Settings) -> Result<()> {
     let logs = logs::install(&settings.log).map_err(|detail| anyhow!(detail))?;
     panics::install();
-    for finding in doubts(&settings) {
+    for finding in warnings(&settings) {
         tracing::warn!(%finding, "settings");
     }
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -160,20 +160,20 @@ struct Node {
     sides: Sides,
     /// The backup service, or `None` if no backup target is configured.
     backups: Option<Arc<backups::Backups>>,
-    files: Arc<Shelf>,
-    figures: Arc<reports::facts::Figures>,
+    files: Arc<BlobStore>,
+    stats: Arc<reports::facts::ReportFacts>,
     /// Tracks which workstations are present at the service windows, while this node is the leader.
     attendance: Arc<Attendance>,
-    machines: Arc<Machines>,
+    offices: Arc<OfficeServers>,
     /// The status of the connector processes that this node supervises.
     connectors: Arc<connectors::Connectors>,
-    life: Arc<watchdog::Life>,
+    liveness: Arc<watchdog::Liveness>,
     /// The thread that serves pages.
     pages: Mutex<Option<pages::Pages>>,
     /// The power monitor, until its task takes it. `None` if no power supply is configured.
     supplies: Mutex<Option<power::Power>>,
     /// Cancelled when the node must shut down because power is failing.
-    leave: CancellationToken,
+    power_loss: CancellationToken,
     /// Cancelled to end streams and background tasks.
     stop: CancellationToken,
     /// Cancelled to stop accepting clients. Open connections remain until their calls finish.
@@ -189,7 +189,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     let mut interrupt = signal(SignalKind::interrupt()).context("watching SIGINT")?;
     let mut hang_up = signal(SignalKind::hangup()).context("watching SIGHUP")?;
 
-    let claim = Claim::take(&settings)?;
+    let claim = LockedDirectory::take(&settings)?;
     let starting = watchdog::Starting::begin();
     let mut supplies = power::Power::start(&settings)?;
     if let Some(supplies) = &mut supplies {
@@ -203,7 +203,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     let alarms = Arc::new(Alarms::default());
     let sides = Sides::load(&settings, &alarms)?;
     let sockets = Sockets::bind(&settings).await?;
-    disk::make_room(&settings.node.data_dir, &settings.disk);
+    disk::release_reserve_if_full(&settings.node.data_dir, &settings.disk);
     let security = SecurityLog::open(&settings.node.data_dir, settings.node.id, &settings.security)?;
     let connector = Arc::new(wiring::Connector(PeerDialer::new(sides.peers.clone())));
     let Started { cluster, peer_service, home, record, lock: _lock } =
@@ -213,22 +213,22 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
         wiring::runtime_settings(&settings, &cluster, intake.clone()),
         cluster.clone(),
         cluster.state(),
-        Arc::new(wiring::Forwarding(cluster.clone())),
+        Arc::new(wiring::ClusterForwarder(cluster.clone())),
     )?;
     cluster.add_listener(runtime.listener());
     let traces = Arc::new(Traces::start(&settings.tracing, &settings.cluster.name, settings.node.id)?);
     let attendance = Arc::new(Attendance::default());
-    let machines = Arc::new(Machines::new(cluster.clone(), runtime.query.clone()));
-    let forwarded = wiring::Forwarded {
+    let offices = Arc::new(OfficeServers::new(cluster.clone(), runtime.query.clone()));
+    let forwarded = wiring::ForwardDispatcher {
         cluster: cluster.clone(),
         handler: runtime.forward_handler(),
         attendance: attendance.clone(),
-        machines: machines.clone(),
+        offices: offices.clone(),
         traces: traces.clone(),
     };
     cluster.set_forward_handler(Arc::new(forwarded));
 
-    let files = Shelf::new(
+    let files = BlobStore::new(
         settings.files.clone(),
         settings.node.data_dir.clone(),
         crate::settings::key_path(&settings),
@@ -243,7 +243,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
     let backups = backups::new(&settings, &cluster, home.as_ref(), record.as_ref(), &files, &alarms)?;
     let connectors = Arc::new(connectors::Connectors::new(alarms.clone()));
     let node = Node {
-        figures: Arc::new(reports::facts::Figures::new(&settings.node.data_dir, &settings.reports)),
+        stats: Arc::new(reports::facts::ReportFacts::new(&settings.node.data_dir, &settings.reports)),
         settings,
         cluster,
         runtime: Arc::new(Mutex::new(Some(runtime))),
@@ -257,12 +257,12 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
         backups,
         files,
         attendance,
-        machines,
+        offices,
         connectors,
-        life: Arc::default(),
+        liveness: Arc::default(),
         pages: Mutex::new(None),
         supplies: Mutex::new(supplies),
-        leave: CancellationToken::new(),
+        power_loss: CancellationToken::new(),
         stop: CancellationToken::new(),
         stop_clients: CancellationToken::new(),
         stop_peers: CancellationToken::new(),
@@ -279,12 +279,15 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
             _ = terminate.recv() => break,
             _ = interrupt.recv() => break,
             _ = hang_up.recv() => reload.notify_one(),
-            () = node.leave.cancelled() => break,
+            () = node.power_loss.cancelled() => break,
         }
     }
     systemd::notify(&[sd_notify::NotifyState::Stopping]);
-    let switch_off =
-        if node.leave.is_cancelled() { node.settings.power.shutdown_command.clone() } else { Vec::new() };
+    let switch_off = if node.power_loss.is_cancelled() {
+        node.settings.power.shutdown_command.clone()
+    } else {
+        Vec::new()
+    };
     node.stop().await?;
     power::switch_off(&switch_off).await;
     Ok(())
@@ -293,19 +296,19 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
 impl Node {
     async fn start(&self, sockets: Sockets, peer_service: PeerService, reload: &Arc<Notify>) -> Result<()> {
         let mut metrics = Metrics::new()?;
-        let calls = MethodFigures::register(&metrics.registry, okno_api::access::methods())?;
+        let calls = MethodMetrics::register(&metrics.registry, okno_api::access::methods())?;
         let served_by = HeaderValue::from(self.settings.node.id);
         let backend = self.backend();
         let roles = self.settings.web.second_factor_roles();
         let sessions = Arc::new(Sessions::new(backend.platform.clone(), backend.query.clone(), roles));
-        let front = |listener| {
-            Arc::new(FrontState {
+        let middleware = |listener| {
+            Arc::new(MiddlewareState {
                 listener,
                 deadline_default: self.settings.clients.deadline_default,
                 message_bytes_max: self.settings.clients.message_size_max.as_u64(),
                 phase: self.cluster.phases(),
                 security: self.security.clone(),
-                figures: calls.clone(),
+                metrics: calls.clone(),
                 served_by: served_by.clone(),
                 leader: ArcSwap::from_pointee(None),
                 intake: self.intake.clone(),
@@ -313,23 +316,23 @@ impl Node {
                 sessions: (listener == Listener::Clients).then(|| sessions.clone()),
             })
         };
-        let (clients_front, peers_front) = (front(Listener::Clients), front(Listener::Peers));
-        let (clients_figures, peers_figures) = (Arc::default(), Arc::default());
+        let (clients_state, peers_state) = (middleware(Listener::Clients), middleware(Listener::Peers));
+        let (clients_metrics, peers_metrics) = (Arc::default(), Arc::default());
 
-        self.serve_peers(sockets.peers, peer_service, &backend, peers_front, &peers_figures);
-        let listeners = [("clients", Arc::clone(&clients_figures)), ("peers", peers_figures)];
-        self.look_after_data(&mut metrics, &backend);
+        self.serve_peers(sockets.peers, peer_service, &backend, peers_state, &peers_metrics);
+        let listeners = [("clients", Arc::clone(&clients_metrics)), ("peers", peers_metrics)];
+        self.start_data_tasks(&mut metrics, &backend);
         let ops = self.ops(metrics, &backend, listeners);
         let services = self
-            .serve_clients(sockets.clients, &backend, &ops, clients_front.clone(), &clients_figures)
+            .serve_clients(sockets.clients, &backend, &ops, clients_state.clone(), &clients_metrics)
             .await?;
         if let Some(socket) = sockets.web {
-            let stop = pages::Stops { pages: self.stop.clone(), services: self.stop_peers.clone() };
+            let stop = pages::StopTokens { pages: self.stop.clone(), services: self.stop_peers.clone() };
             *self.pages.lock() =
-                Some(pages::start(&self.settings, socket, services, clients_front.clone(), stop)?);
+                Some(pages::start(&self.settings, socket, services, clients_state.clone(), stop)?);
         }
-        self.tasks.spawn(follow_leader(self.cluster.clone(), clients_front, self.stop.clone()));
-        self.tasks.spawn(notices::follow(
+        self.tasks.spawn(follow_leader(self.cluster.clone(), clients_state, self.stop.clone()));
+        self.tasks.spawn(notices::monitor(
             self.cluster.clone(),
             backend.notices.clone(),
             self.alarms.clone(),
@@ -338,14 +341,14 @@ impl Node {
         ));
         self.tasks.spawn(workstations::sweep(backend.shared()));
         self.tasks.spawn(dispatch::follow(backend.clone()));
-        self.tasks.spawn(attendance::tell(backend.shared(), self.attendance.clone()));
-        self.tasks.spawn(attendance::keep(backend.shared(), self.attendance.clone()));
-        self.tasks.spawn(office_leases::tell(backend.shared(), self.machines.clone()));
-        self.tasks.spawn(office_leases::keep(backend.shared(), self.machines.clone()));
-        self.tasks.spawn(office_alarms::keep(backend.shared(), self.cluster.clone(), self.alarms.clone()));
-        self.tasks.spawn(case_migration::keep(backend.clone()));
-        self.tasks.spawn(feeds::keep(backend.clone(), self.alarms.clone()));
-        self.tasks.spawn(quarantine::keep(
+        self.tasks.spawn(attendance::report_leases(backend.shared(), self.attendance.clone()));
+        self.tasks.spawn(attendance::run_ledger(backend.shared(), self.attendance.clone()));
+        self.tasks.spawn(office_leases::report_contacts(backend.shared(), self.offices.clone()));
+        self.tasks.spawn(office_leases::run(backend.shared(), self.offices.clone()));
+        self.tasks.spawn(office_alarms::run(backend.shared(), self.cluster.clone(), self.alarms.clone()));
+        self.tasks.spawn(case_migration::run(backend.clone()));
+        self.tasks.spawn(feeds::run(backend.clone(), self.alarms.clone()));
+        self.tasks.spawn(quarantine::run(
             self.cluster.clone(),
             self.settings.node.data_dir.clone(),
             self.stop.clone(),
@@ -356,7 +359,7 @@ impl Node {
             self.alarms.clone(),
             self.stop.clone(),
         ));
-        self.tasks.spawn(end_old_connections(
+        self.tasks.spawn(close_old_connections(
             [
                 (self.sides.clients.clone(), self.settings.clients.connection_age_max),
                 (self.sides.peers.clone(), self.settings.peers.connection_age_max),
@@ -376,18 +379,18 @@ impl Node {
             backups::start(backups).context("starting the threads of backups")?;
         }
         if let Some(supplies) = self.supplies.lock().take() {
-            self.tasks.spawn(supplies.keep(self.power_parts()));
+            self.tasks.spawn(supplies.run(self.power_parts()));
         }
-        self.tasks.spawn(power_notes::keep(power_notes::Parts {
+        self.tasks.spawn(power_notes::run(power_notes::PowerNotesTask {
             cluster: self.cluster.clone(),
             query: backend.query.clone(),
-            own: self.runtime.lock().as_ref().expect("taken only when the node stops").own(),
+            own: self.runtime.lock().as_ref().expect("taken only when the node stops").system_client(),
             stop: self.stop.clone(),
         }));
-        self.tasks.spawn(watchdog::keep(
+        self.tasks.spawn(watchdog::run(
             self.cluster.clone(),
             backend.gateway.clone(),
-            self.life.clone(),
+            self.liveness.clone(),
             self.stop.clone(),
         ));
         // A quarantined node starts no connectors.
@@ -401,46 +404,46 @@ impl Node {
     }
 
     /// Starts the disk, scrub, file and report tasks, unless the node started in quarantine.
-    fn look_after_data(&self, metrics: &mut Metrics, backend: &Arc<NodeBackend>) {
+    fn start_data_tasks(&self, metrics: &mut Metrics, backend: &Arc<NodeBackend>) {
         let Some(home) = self.home.clone() else { return };
-        let (disk, scrub): (Arc<disk::Figures>, Arc<scrub::Figures>) = Default::default();
-        let shown = disk.clone();
-        metrics.add("disk", Box::new(move || shown.list()));
-        let shown = scrub.clone();
-        metrics.add("scrub", Box::new(move || shown.list()));
-        let shown = self.files.clone();
-        metrics.add("files", Box::new(move || shown.figures()));
-        self.tasks.spawn(files::store::keep(backend.clone()));
-        self.figures.start(self.cluster.state(), self.stop.clone());
-        self.tasks.spawn(report_mail::keep(backend.clone()));
-        self.tasks.spawn(disk::keep(disk::Parts {
+        let (disk, scrub): (Arc<disk::DiskMetrics>, Arc<scrub::ScrubMetrics>) = Default::default();
+        let source = disk.clone();
+        metrics.add("disk", Box::new(move || source.list()));
+        let source = scrub.clone();
+        metrics.add("scrub", Box::new(move || source.list()));
+        let source = self.files.clone();
+        metrics.add("files", Box::new(move || source.metrics()));
+        self.tasks.spawn(files::store::run(backend.clone()));
+        self.stats.start(self.cluster.state(), self.stop.clone());
+        self.tasks.spawn(report_mail::run(backend.clone()));
+        self.tasks.spawn(disk::run(disk::DiskTask {
             cluster: self.cluster.clone(),
             alarms: self.alarms.clone(),
             intake: self.intake.clone(),
             directory: self.settings.node.data_dir.clone(),
             settings: self.settings.disk.clone(),
-            figures: disk,
+            metrics: disk,
             stop: self.stop.clone(),
         }));
-        self.tasks.spawn(scrub::keep(scrub::Parts {
+        self.tasks.spawn(scrub::run(scrub::ScrubTask {
             cluster: self.cluster.clone(),
             alarms: self.alarms.clone(),
             home,
             settings: self.settings.scrub.clone(),
-            figures: scrub,
+            metrics: scrub,
             stop: self.stop.clone(),
         }));
     }
 
-    fn power_parts(&self) -> power::Parts {
-        power::Parts {
+    fn power_parts(&self) -> power::PowerParts {
+        power::PowerParts {
             cluster: self.cluster.clone(),
             alarms: self.alarms.clone(),
             intake: self.intake.clone(),
             security: self.security.clone(),
             data_dir: self.settings.node.data_dir.clone(),
             home: self.home.clone(),
-            leave: self.leave.clone(),
+            shut_down: self.power_loss.clone(),
             stop: self.stop.clone(),
         }
     }
@@ -453,8 +456,8 @@ impl Node {
         let member = Member {
             cluster: self.cluster.clone(),
             gateway: runtime.gateway.clone(),
-            traffic: Arc::new(dispatch::Traffic::new(runtime.channels.clone(), &self.settings.channels)),
-            reports: self.figures.clone(),
+            traffic: Arc::new(dispatch::Dispatcher::new(runtime.channels.clone(), &self.settings.channels)),
+            reports: self.stats.clone(),
         };
         NodeBackend::new(member, |platform| Backend {
             node_id: self.settings.node.id,
@@ -466,10 +469,12 @@ impl Node {
             record_reads: self.settings.security.record_reads,
             notices: Arc::default(),
             leases: workstations::Leases::new(clients.workstation_lease, clients.workstations_max),
-            press: okno_api::features::forms::renderer::Press::new(&self.settings.web.addresses),
+            form_renderer: okno_api::features::forms::renderer::FormRenderer::new(
+                &self.settings.web.addresses,
+            ),
             boards: Boards::default(),
             files: self.files.clone(),
-            easel: Default::default(),
+            page_renderer: Default::default(),
             signer: self.settings.signer.socket.as_ref().map(okno_signing::Signer::new),
             watches: Arc::new(Semaphore::new(clients.watches_max)),
             stop: self.stop.clone(),
@@ -481,21 +486,21 @@ impl Node {
         socket: TcpListener,
         service: PeerService,
         backend: &Arc<NodeBackend>,
-        front: Arc<FrontState>,
-        figures: &Arc<ListenerFigures>,
+        middleware: Arc<MiddlewareState>,
+        stats: &Arc<ListenerMetrics>,
     ) {
-        let bounds = ListenerBounds {
+        let limits = ListenerLimits {
             // Each member needs two: its old connection may still be closing when the new one arrives.
             connections_max: 64,
             handshakes_max: 16,
             handshake_timeout: self.settings.peers.handshake_timeout,
         };
         let incoming =
-            tls::accept(socket, self.sides.peers.clone(), bounds, figures.clone(), self.stop_peers.clone());
+            tls::accept(socket, self.sides.peers.clone(), limits, stats.clone(), self.stop_peers.clone());
         // Log entries are streamed, so the windows are large enough to avoid waiting for a round trip.
         let window = 8 * 1024 * 1024;
         let server = Server::builder()
-            .layer(FrontLayer(front))
+            .layer(MiddlewareLayer(middleware))
             .initial_stream_window_size(window)
             .initial_connection_window_size(window)
             .max_connection_age(self.settings.peers.connection_age_max)
@@ -516,22 +521,17 @@ impl Node {
         socket: TcpListener,
         backend: &Arc<NodeBackend>,
         ops: &Arc<Ops>,
-        front: Arc<FrontState>,
-        figures: &Arc<ListenerFigures>,
+        middleware: Arc<MiddlewareState>,
+        stats: &Arc<ListenerMetrics>,
     ) -> Result<rpc::Router> {
         let clients = &self.settings.clients;
-        let bounds = ListenerBounds {
+        let limits = ListenerLimits {
             connections_max: clients.connections_max,
             handshakes_max: clients.handshakes_max,
             handshake_timeout: clients.handshake_timeout,
         };
-        let incoming = tls::accept(
-            socket,
-            self.sides.clients.clone(),
-            bounds,
-            figures.clone(),
-            self.stop_clients.clone(),
-        );
+        let incoming =
+            tls::accept(socket, self.sides.clients.clone(), limits, stats.clone(), self.stop_clients.clone());
         let (reporter, health) = tonic_health::server::health_reporter();
         self.tasks.spawn(report_health(self.cluster.clone(), reporter, self.stop.clone()));
         let reflection = || {
@@ -547,9 +547,9 @@ impl Node {
         let message_bytes_max = usize::try_from(clients.message_size_max.as_u64()).unwrap_or(usize::MAX);
         let (reflection_v1, reflection_v1alpha) = (reflection().build_v1()?, reflection().build_v1alpha()?);
         let mut routes = Routes::new(backend.shared(), message_bytes_max);
-        let sessions = front.sessions.as_ref().expect("clients have sessions");
+        let sessions = middleware.sessions.as_ref().expect("clients have sessions");
         okno_api::features::routes(&mut routes, sessions, &self.settings.web);
-        okno_api::features::offices::link::routes(&mut routes, self.machines.clone());
+        okno_api::features::offices::link::routes(&mut routes, self.offices.clone());
         crate::features::backups::routes(&mut routes, self.backups.clone(), message_bytes_max);
         crate::features::operations::routes(&mut routes, ops, self.home.clone());
         let missing = routes.missing();
@@ -558,8 +558,8 @@ impl Node {
             tonic::service::Routes::new(health).add_service(reflection_v1).add_service(reflection_v1alpha),
         );
         let server = Server::builder()
-            .layer(PassingLayer { front: front.clone(), machines: self.machines.clone() })
-            .layer(FrontLayer(front))
+            .layer(OfficeProxyLayer { middleware: middleware.clone(), servers: self.offices.clone() })
+            .layer(MiddlewareLayer(middleware))
             .initial_stream_window_size(STREAM_WINDOW_BYTES)
             .initial_connection_window_size(CONNECTION_WINDOW_BYTES)
             .max_concurrent_streams(clients.streams_per_connection_max)
@@ -589,7 +589,7 @@ impl Node {
             backups.stop();
         }
         if matches!(self.cluster.role().role, Role::Leader { .. }) {
-            match tokio::time::timeout(HAND_OVER_MAX, self.cluster.transfer_leader(None)).await {
+            match tokio::time::timeout(TRANSFER_TIMEOUT, self.cluster.transfer_leader(None)).await {
                 Ok(Ok(leader)) => tracing::info!(leader, "leadership handed over"),
                 Ok(Err(error)) => tracing::warn!(%error, "leadership was not handed over"),
                 Err(_) => tracing::warn!("leadership was not handed over in time"),
@@ -618,7 +618,7 @@ impl Node {
         if let Some(runtime) = runtime {
             runtime.shutdown().await;
         }
-        self.figures.ended().await;
+        self.stats.join().await;
         self.cluster.shutdown().await;
         self.traces.finish().await;
         self.stop_peers.cancel();
@@ -633,7 +633,11 @@ impl Node {
 }
 
 /// Updates the response header that names the current leader, whenever this node's role changes.
-async fn follow_leader(cluster: Arc<ClusterHandle>, front: Arc<FrontState>, stop: CancellationToken) {
+async fn follow_leader(
+    cluster: Arc<ClusterHandle>,
+    middleware: Arc<MiddlewareState>,
+    stop: CancellationToken,
+) {
     let mut roles = cluster.roles();
     loop {
         let leader = match roles.borrow_and_update().role {
@@ -641,7 +645,7 @@ async fn follow_leader(cluster: Arc<ClusterHandle>, front: Arc<FrontState>, stop
             Role::Follower { leader } => leader,
             Role::Candidate => None,
         };
-        front.leader.store(Arc::new(leader.map(HeaderValue::from)));
+        middleware.leader.store(Arc::new(leader.map(HeaderValue::from)));
         tokio::select! {
             () = stop.cancelled() => return,
             changed = roles.changed() => if changed.is_err() { return },
@@ -675,12 +679,12 @@ async fn report_health(
 }
 
 /// Forcibly closes connections that are still open [`AGE_GRACE`] after reaching their maximum age.
-async fn end_old_connections(sides: [(Arc<Side>, Duration); 2], stop: CancellationToken) {
-    let mut look = tokio::time::interval(AGE_LOOK_EVERY);
+async fn close_old_connections(sides: [(Arc<Side>, Duration); 2], stop: CancellationToken) {
+    let mut scan = tokio::time::interval(AGE_SCAN_INTERVAL);
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            _ = look.tick() => {}
+            _ = scan.tick() => {}
         }
         for (side, age) in &sides {
             let closed = side.connections.close_older(*age + AGE_GRACE);

@@ -11,9 +11,9 @@ use crate::settings::Settings;
 use anyhow::{Context as _, Result};
 use hyper_util::rt::TokioIo;
 use okno_api::{
-    middleware::{FrontLayer, FrontState},
+    middleware::{MiddlewareLayer, MiddlewareState},
     rpc::Router,
-    web::{check_files, of_web, settings::WebSection},
+    web::{check_files, server_settings, settings::WebSection},
 };
 use okno_infra::{
     alarms::{Alarms, kinds},
@@ -40,14 +40,14 @@ use tonic::transport::{Endpoint, Server, server::Connected};
 /// The buffer size of the in-memory connection, in each direction.
 const BUFFER_BYTES: usize = 256 * 1024;
 const WINDOW_BYTES: u32 = 4 * 1024 * 1024;
-const CERTIFICATE_LOOK_EVERY: Duration = Duration::from_secs(60);
+const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(60);
 /// The number of threads that render pages.
 const THREADS: usize = 2;
 /// The deadline of a page's gRPC call. After it, the page reports that the cluster is not responding.
-const CALL_WITHIN: Duration = Duration::from_secs(12);
+const CALL_TIMEOUT: Duration = Duration::from_secs(12);
 
 /// The tokens that stop the web server and the gRPC server behind it.
-pub struct Stops {
+pub struct StopTokens {
     /// Stops accepting HTTP requests. Those in progress finish.
     pub pages: CancellationToken,
     /// Stops the in-process gRPC server that the pages call.
@@ -58,9 +58,9 @@ pub struct Stops {
 pub struct Pages(oneshot::Receiver<()>);
 
 impl Pages {
-    /// Waits until the last HTTP request has finished, but no longer than `within`.
-    pub async fn drained(self, within: Duration) {
-        if tokio::time::timeout(within, self.0).await.is_err() {
+    /// Waits until the last HTTP request has finished, but no longer than `timeout`.
+    pub async fn drained(self, timeout: Duration) {
+        if tokio::time::timeout(timeout, self.0).await.is_err() {
             tracing::warn!("pages did not end in time");
         }
     }
@@ -71,11 +71,11 @@ pub async fn watch_certificate(web: WebSection, alarms: Arc<Alarms>, stop: Cance
     if web.listen.is_none() {
         return;
     }
-    let mut look = tokio::time::interval(CERTIFICATE_LOOK_EVERY);
+    let mut poll = tokio::time::interval(CERTIFICATE_POLL_INTERVAL);
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            _ = look.tick() => {}
+            _ = poll.tick() => {}
         }
         let web = web.clone();
         let found = tokio::task::spawn_blocking(move || check_files(&web)).await;
@@ -90,13 +90,13 @@ pub fn start(
     settings: &Settings,
     socket: TcpListener,
     services: Router,
-    front: Arc<FrontState>,
-    stop: Stops,
+    middleware: Arc<MiddlewareState>,
+    stop: StopTokens,
 ) -> Result<Pages> {
-    let client = client(settings, services, front, stop.services);
+    let client = client(settings, services, middleware, stop.services);
     let (ended, ends) = oneshot::channel();
     let socket = socket.into_std().context("handing the pages' socket over")?;
-    let web = of_web(&settings.web);
+    let web = server_settings(&settings.web);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(THREADS)
         .thread_name("pages")
@@ -123,15 +123,15 @@ pub fn start(
 fn client(
     settings: &Settings,
     services: Router,
-    front: Arc<FrontState>,
+    middleware: Arc<MiddlewareState>,
     stop: CancellationToken,
 ) -> okno_client::Client {
-    let identity = Caller::of(&settings.cluster.name, Kind::Web, &settings.node.id.to_string());
+    let identity = Caller::new(&settings.cluster.name, Kind::Web, &settings.node.id.to_string());
     let remote = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let info = Arc::new(ConnectionInfo { remote, caller: Ok(identity) });
-    let (opened, incoming) = mpsc::channel::<io::Result<Inside>>(4);
+    let (opened, incoming) = mpsc::channel::<io::Result<InProcessIo>>(4);
     let server = Server::builder()
-        .layer(FrontLayer(front))
+        .layer(MiddlewareLayer(middleware))
         .initial_stream_window_size(WINDOW_BYTES)
         .initial_connection_window_size(WINDOW_BYTES)
         .serve_with_incoming_shutdown(services, ReceiverStream::new(incoming), stop.cancelled_owned());
@@ -143,9 +143,9 @@ fn client(
     let connector = tower::service_fn(move |_: http::Uri| {
         let (opened, info) = (opened.clone(), info.clone());
         async move {
-            let (near, far) = duplex(BUFFER_BYTES);
-            opened.send(Ok(Inside { stream: far, info })).await.map_err(io::Error::other)?;
-            Ok::<_, io::Error>(TokioIo::new(near))
+            let (client_end, server_end) = duplex(BUFFER_BYTES);
+            opened.send(Ok(InProcessIo { stream: server_end, info })).await.map_err(io::Error::other)?;
+            Ok::<_, io::Error>(TokioIo::new(client_end))
         }
     });
     let channel = Endpoint::from_static("http://in-process")
@@ -153,24 +153,24 @@ fn client(
         .initial_connection_window_size(WINDOW_BYTES)
         .connect_with_connector_lazy(connector);
     let mut client = okno_client::Settings::new(Vec::new(), okno_client::TlsFiles::default());
-    client.deadline = CALL_WITHIN;
+    client.deadline = CALL_TIMEOUT;
     okno_client::Client::over(channel, client)
 }
 
 /// The server's end of an in-memory gRPC connection.
-struct Inside {
+struct InProcessIo {
     stream: DuplexStream,
     info: Arc<ConnectionInfo>,
 }
 
-impl Connected for Inside {
+impl Connected for InProcessIo {
     type ConnectInfo = Arc<ConnectionInfo>;
     fn connect_info(&self) -> Self::ConnectInfo {
         self.info.clone()
     }
 }
 
-impl AsyncRead for Inside {
+impl AsyncRead for InProcessIo {
     fn poll_read(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -180,7 +180,7 @@ impl AsyncRead for Inside {
     }
 }
 
-impl AsyncWrite for Inside {
+impl AsyncWrite for InProcessIo {
     fn poll_write(
         mut self: Pin<&mut Self>,
         context: &mut Context<'_>,

@@ -40,7 +40,7 @@ const REMEDY_FIND_DATABASE: &str = "mount the file system that holds it; if it i
 
 /// The contents of the quarantine file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Remembered {
+pub struct QuarantineRecord {
     pub reason: String,
     pub remedy: String,
     /// The time at which the quarantine began, in RFC 3339 format.
@@ -49,12 +49,12 @@ pub struct Remembered {
 
 /// Returns true if the quarantine must survive a restart. It need not for data from a newer release or a
 /// missing database.
-fn lasts(why: &Quarantine) -> bool {
+fn is_persistent(why: &Quarantine) -> bool {
     ![REMEDY_NEWER_PROGRAM, REMEDY_FIND_DATABASE].contains(&why.remedy.as_str())
 }
 
 /// Returns the quarantine that a storage error causes, or `None` if the process must exit instead.
-fn of_store(error: &StorageError) -> Option<Quarantine> {
+fn from_storage_error(error: &StorageError) -> Option<Quarantine> {
     let remedy = match error {
         StorageError::Corrupt { .. } | StorageError::LogLost { .. } => REMEDY_REBUILD,
         StorageError::Newer { .. } => REMEDY_NEWER_PROGRAM,
@@ -68,31 +68,31 @@ fn of_store(error: &StorageError) -> Option<Quarantine> {
 /// Returns the quarantine for corruption found while opening the identity or the database. Returns `None` for
 /// errors that end the process: wrong settings, an uninitialised directory or another node's, a held lock, or
 /// a failing disk.
-pub fn of_data(error: &DataError) -> Option<Quarantine> {
+pub fn from_data_error(error: &DataError) -> Option<Quarantine> {
     match error {
-        DataError::Storage(error) => of_store(error),
+        DataError::Storage(error) => from_storage_error(error),
         _ => None,
     }
 }
 
 /// Returns the quarantine for corruption found while reading the log and state, or `None` for other errors.
-pub fn of_cluster(error: &ClusterError) -> Option<Quarantine> {
+pub fn from_cluster_error(error: &ClusterError) -> Option<Quarantine> {
     match error {
-        ClusterError::Storage(error) => of_store(error),
+        ClusterError::Storage(error) => from_storage_error(error),
         _ => None,
     }
 }
 
 /// Reads the quarantine that an earlier run recorded, if any. A malformed file also counts, because its
 /// existence shows that the node was quarantined.
-pub fn remembered(directory: &Path) -> io::Result<Option<Remembered>> {
+pub fn recorded(directory: &Path) -> io::Result<Option<QuarantineRecord>> {
     let path = directory.join(FILE);
     let length = match std::fs::metadata(&path) {
         Ok(found) => found.len(),
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
         Err(error) => return Err(error),
     };
-    let unreadable = |detail: &str| Remembered {
+    let unreadable = |detail: &str| QuarantineRecord {
         reason: format!("{FILE} cannot be read: {detail}"),
         remedy: REMEDY_REBUILD.to_owned(),
         since: String::new(),
@@ -104,9 +104,9 @@ pub fn remembered(directory: &Path) -> io::Result<Option<Remembered>> {
     Ok(Some(serde_json::from_slice(&text).unwrap_or_else(|error| unreadable(&error.to_string()))))
 }
 
-impl From<Remembered> for Quarantine {
-    fn from(remembered: Remembered) -> Self {
-        let Remembered { reason, remedy, since } = remembered;
+impl From<QuarantineRecord> for Quarantine {
+    fn from(recorded: QuarantineRecord) -> Self {
+        let QuarantineRecord { reason, remedy, since } = recorded;
         let reason = if since.is_empty() { reason } else { format!("{reason} (since {since})") };
         Self { reason, remedy }
     }
@@ -114,41 +114,41 @@ impl From<Remembered> for Quarantine {
 
 /// Durably records the quarantine if it must survive a restart. An existing file is not replaced, so the
 /// first reason is retained.
-pub fn remember(directory: &Path, why: &Quarantine) -> io::Result<()> {
-    if !lasts(why) || directory.join(FILE).exists() {
+pub fn record(directory: &Path, why: &Quarantine) -> io::Result<()> {
+    if !is_persistent(why) || directory.join(FILE).exists() {
         return Ok(());
     }
     let since = humantime::format_rfc3339_seconds(SystemTime::now()).to_string();
-    let remembered = Remembered { reason: why.reason.clone(), remedy: why.remedy.clone(), since };
-    data::publish(directory, FILE, serde_json::to_vec_pretty(&remembered)?)
+    let recorded = QuarantineRecord { reason: why.reason.clone(), remedy: why.remedy.clone(), since };
+    data::write_atomically(directory, FILE, serde_json::to_vec_pretty(&recorded)?)
 }
 
 /// The background task that records a quarantine that begins while the node runs. A write error is only
 /// logged: the node is quarantined regardless, and the next start detects a failing disk.
-pub async fn keep(cluster: Arc<ClusterHandle>, directory: PathBuf, stop: CancellationToken) {
+pub async fn run(cluster: Arc<ClusterHandle>, directory: PathBuf, stop: CancellationToken) {
     let mut phases = cluster.phases();
     loop {
-        keep_now(&phases.borrow_and_update(), &directory);
+        record_phase(&phases.borrow_and_update(), &directory);
         tokio::select! {
             () = stop.cancelled() => break,
             changed = phases.changed() => if changed.is_err() { break },
         }
     }
     // The quarantine may have begun at the same moment as the shutdown.
-    keep_now(&phases.borrow(), &directory);
+    record_phase(&phases.borrow(), &directory);
 }
 
-fn keep_now(phase: &NodePhase, directory: &Path) {
+fn record_phase(phase: &NodePhase, directory: &Path) {
     let NodePhase::Quarantined { reason, remedy } = phase else { return };
     let why = Quarantine { reason: reason.clone(), remedy: remedy.clone() };
-    if let Err(error) = remember(directory, &why) {
+    if let Err(error) = record(directory, &why) {
         tracing::error!(%error, "the quarantine is not remembered across a restart");
     }
 }
 
 /// Creates an empty in-memory store and identity for a quarantined node, so that nothing touches its real
 /// data. `record` is the node's identity if it could be read. Otherwise one is derived from the settings.
-pub fn stand_in(
+pub fn empty_store(
     record: Option<IdentityRecord>,
     settings: &Settings,
 ) -> Result<(Arc<MemoryEngine>, Identity), StorageError> {
@@ -176,10 +176,10 @@ mod tests {
     #[test]
     fn a_quarantine_is_remembered_once() {
         let root = tempfile::tempdir().expect("directory");
-        assert_eq!(remembered(root.path()).expect("read"), None);
-        remember(root.path(), &why("rebuild")).expect("written");
-        remember(root.path(), &Quarantine { reason: "later".into(), remedy: "x".into() }).expect("kept");
-        let found = remembered(root.path()).expect("read").expect("there");
+        assert_eq!(recorded(root.path()).expect("read"), None);
+        record(root.path(), &why("rebuild")).expect("written");
+        record(root.path(), &Quarantine { reason: "later".into(), remedy: "x".into() }).expect("kept");
+        let found = recorded(root.path()).expect("read").expect("there");
         assert_eq!(
             (found.reason.as_str(), found.remedy.as_str()),
             ("row digest at index 7 differs", "rebuild")
@@ -192,11 +192,11 @@ mod tests {
     #[test]
     fn what_another_program_or_a_mount_cures_is_not_remembered() {
         let root = tempfile::tempdir().expect("directory");
-        let newer = of_store(&StorageError::Newer { kind: 1, version: 9 }).expect("a quarantine");
+        let newer = from_storage_error(&StorageError::Newer { kind: 1, version: 9 }).expect("a quarantine");
         let gone = StorageError::Directory { path: "db".into(), detail: "not there".into() };
-        for why in [newer, of_store(&gone).expect("a quarantine")] {
-            remember(root.path(), &why).expect("nothing to do");
-            assert_eq!(remembered(root.path()).expect("read"), None, "{why:?}");
+        for why in [newer, from_storage_error(&gone).expect("a quarantine")] {
+            record(root.path(), &why).expect("nothing to do");
+            assert_eq!(recorded(root.path()).expect("read"), None, "{why:?}");
         }
     }
 
@@ -205,7 +205,7 @@ mod tests {
         let root = tempfile::tempdir().expect("directory");
         for text in [&b"{\"reason\": \"torn"[..], b"", &vec![b'x'; FILE_BYTES_MAX as usize + 1]] {
             std::fs::write(root.path().join(FILE), text).expect("written");
-            let found = remembered(root.path()).expect("read").expect("counts");
+            let found = recorded(root.path()).expect("read").expect("counts");
             assert!(found.reason.contains("cannot be read"), "{found:?}");
         }
     }
@@ -214,8 +214,8 @@ mod tests {
     fn only_damage_quarantines() {
         let corrupt = || StorageError::Corrupt { what: "database", detail: "checksum".into() };
         let io = || StorageError::Io { path: "identity".into(), source: io::Error::other("EIO") };
-        assert_eq!(of_data(&corrupt().into()).expect("damage").remedy, REMEDY_REBUILD);
-        assert_eq!(of_cluster(&corrupt().into()).expect("damage").remedy, REMEDY_REBUILD);
+        assert_eq!(from_data_error(&corrupt().into()).expect("damage").remedy, REMEDY_REBUILD);
+        assert_eq!(from_cluster_error(&corrupt().into()).expect("damage").remedy, REMEDY_REBUILD);
         for error in [
             io().into(),
             StorageError::Engine("IO error: Input/output error".into()).into(),
@@ -223,8 +223,8 @@ mod tests {
             DataError::Locked { path: "d".into() },
             DataError::Foreign { path: "d".into(), found: "node 1".into(), expected: "node 2".into() },
         ] {
-            assert_eq!(of_data(&error), None, "{error}");
+            assert_eq!(from_data_error(&error), None, "{error}");
         }
-        assert_eq!(of_cluster(&ClusterError::Raft("x".into())), None);
+        assert_eq!(from_cluster_error(&ClusterError::Raft("x".into())), None);
     }
 }

@@ -256,10 +256,10 @@ pub fn markdown() -> String {
     );
     for row in KINDS {
         let (kind, severity, runbook) = (row.kind, row.severity.name(), row.runbook);
-        let told = if row.tell { "yes" } else { "" };
+        let notified = if row.notify { "yes" } else { "" };
         let _ = writeln!(
             text,
-            "| `{kind}` | {severity} | {told} | [{runbook}](../runbooks/{runbook}.md) | {} |",
+            "| `{kind}` | {severity} | {notified} | [{runbook}](../runbooks/{runbook}.md) | {} |",
             row.text_ru
         );
     }
@@ -272,7 +272,7 @@ mod tests {
     use std::{collections::BTreeSet, path::Path};
 
     /// The domain's reason codes that read handlers also return, with the same meaning.
-    const OF_THE_DOMAIN: &[&str] = &[
+    const DOMAIN_CODES: &[&str] = &[
         "ACCESS_DENIED",
         "CALENDAR_YEAR_MISSING",
         "CASE_UNKNOWN",
@@ -313,7 +313,7 @@ mod tests {
             .iter()
             .map(|(code, ..)| *code)
             .chain(NOTICES.iter().map(|(kind, _)| *kind))
-            .chain(OF_THE_DOMAIN.iter().copied())
+            .chain(DOMAIN_CODES.iter().copied())
             .map(str::to_owned)
             .collect();
         assert_eq!(codes_in_sources(), listed);

@@ -18,12 +18,12 @@ use okno_cluster::{
 use okno_storage::{
     identity::IdentityRecord,
     rocks::RocksOptions,
-    snapshot::{Home, RocksHome},
+    snapshot::{DatabaseHome, RocksHome},
 };
 use std::sync::Arc;
 
 /// The locked data directory, after its identity has been read but before the database is opened.
-pub enum Claim {
+pub enum LockedDirectory {
     Readable(Box<DataDirectory>),
     /// The `identity` file exists but is unreadable, so the node must start in quarantine.
     Unreadable(Lock, Quarantine),
@@ -42,7 +42,7 @@ pub struct Started {
     pub lock: Lock,
 }
 
-impl Claim {
+impl LockedDirectory {
     /// Locks the data directory and reads its identity. Fails if the directory has no identity, belongs to
     /// another node, or is in use.
     pub fn take(settings: &Settings) -> Result<Self, DataError> {
@@ -52,7 +52,7 @@ impl Claim {
                 data.check(settings)?;
                 Ok(Self::Readable(Box::new(data)))
             }
-            Err(error) => match quarantine::of_data(&error) {
+            Err(error) => match quarantine::from_data_error(&error) {
                 Some(why) => Ok(Self::Unreadable(Lock::take(path)?, why)),
                 None => Err(error),
             },
@@ -70,21 +70,21 @@ impl Claim {
                 tracing::info!(
                     cluster = %record.cluster, node = record.node_id, incarnation = %record.incarnation, "starting"
                 );
-                let before = quarantine::remembered(path)
+                let recorded = quarantine::recorded(path)
                     .with_context(|| format!("{}: reading {}", path.display(), quarantine::FILE))?;
-                match before {
-                    Some(before) => (Some(record), data.into_parts().1, before.into()),
-                    None => match start_whole(*data, settings, connector.clone()).await? {
+                match recorded {
+                    Some(recorded) => (Some(record), data.into_parts().1, recorded.into()),
+                    None => match start_member(*data, settings, connector.clone()).await? {
                         Ok(started) => return Ok(started),
                         Err((lock, why)) => (Some(record), lock, why),
                     },
                 }
             }
         };
-        if let Err(error) = quarantine::remember(path, &why) {
+        if let Err(error) = quarantine::record(path, &why) {
             tracing::error!(%error, "the quarantine is not remembered across a restart");
         }
-        let (engine, identity) = quarantine::stand_in(record, settings)?;
+        let (engine, identity) = quarantine::empty_store(record, settings)?;
         let parts = ClusterParts { engine, identity, home: None, connector, fatal: Arc::new(ProcessExit) };
         let (cluster, peer_service) =
             Cluster::start_quarantined(wiring::cluster_settings(settings), parts, why).await?;
@@ -94,7 +94,7 @@ impl Claim {
 
 /// Starts the cluster component on the real database. The inner error means that the node must start in
 /// quarantine, and the outer one that the process must exit.
-async fn start_whole(
+async fn start_member(
     data: DataDirectory,
     settings: &Settings,
     connector: Arc<dyn PeerConnector>,
@@ -111,7 +111,7 @@ async fn start_whole(
     let (record, cluster) = (Some(identity.record().clone()), identity.record().cluster);
     let home = match home {
         Ok(home) => Arc::new(home),
-        Err(error) => match quarantine::of_data(&error) {
+        Err(error) => match quarantine::from_data_error(&error) {
             Some(why) => return Ok(Err((lock, why))),
             None => return Err(error.into()),
         },
@@ -123,13 +123,13 @@ async fn start_whole(
         connector,
         fatal: Arc::new(ProcessExit),
     };
-    let moved = moves::told(&settings.node.data_dir, cluster)?;
+    let moved = moves::stored(&settings.node.data_dir, cluster)?;
     let settings = ClusterSettings { moved, ..wiring::cluster_settings(settings) };
     match Cluster::start(settings, parts).await {
         Ok((cluster, peer_service)) => {
             Ok(Ok(Started { cluster, peer_service, home: Some(home), record, lock }))
         }
-        Err(error) => match quarantine::of_cluster(&error) {
+        Err(error) => match quarantine::from_cluster_error(&error) {
             Some(why) => Ok(Err((lock, why))),
             None => Err(error.into()),
         },

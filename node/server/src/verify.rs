@@ -2,11 +2,11 @@
 
 use crate::{
     data::{DataDirectory, DataError},
-    quarantine::{self, Remembered},
+    quarantine::{self, QuarantineRecord},
 };
 use okno_infra::{
-    chain as chain_text,
-    security_log::{self, Held},
+    error_chain as chain_text,
+    security_log::{self, VerifiedChain},
 };
 use okno_ops::backup::files::referenced;
 use okno_storage::{
@@ -18,7 +18,7 @@ use okno_storage::{
     log::LogStore,
     memory::MemoryEngine,
     rocks::{LogTail, RocksEngine, RocksOptions},
-    state::{AppliedMark, Genesis, StateStore, StateView},
+    state::{AppliedPosition, Genesis, StateStore, StateView},
 };
 use serde::Serialize;
 use std::{path::Path, sync::Arc};
@@ -28,7 +28,7 @@ const JOURNAL_ROWS: usize = 1_000;
 
 /// The warning about a damaged record in the write-ahead log. Recovery stops at that record, and cannot
 /// distinguish a torn write from corruption.
-const TORN: &str = "the write-ahead log ends in a record that is incomplete or damaged, and nothing behind it is read: \
+const TORN_WARNING: &str = "the write-ahead log ends in a record that is incomplete or damaged, and nothing behind it is read: \
      after a power cut that is a write that was never acknowledged; otherwise it is rot, and up to 100 ms of \
      acknowledged writes may be missing here without any other trace";
 
@@ -70,18 +70,18 @@ pub struct FilesReport {
 }
 
 /// The maximum number of damaged files that the report lists individually.
-const FILES_TOLD_MAX: u64 = 20;
+const FILES_LISTED_MAX: u64 = 20;
 
-fn files(
+fn verify_files(
     directory: &Path,
     key: Option<&Path>,
     view: &StateView,
     faults: &mut Vec<String>,
 ) -> Result<Option<FilesReport>, StorageError> {
     let (mut report, mut store, mut damaged) = (FilesReport::default(), None, 0);
-    referenced::each(view, |id| {
+    referenced::for_each(view, |id| {
         report.named += 1;
-        if !files::lies_in(directory, id) {
+        if !files::exists_in(directory, id) {
             report.lacking += 1;
         } else if let Some(key) = key
             && let Ok(store) =
@@ -92,22 +92,22 @@ fn files(
                 Err(error) => {
                     damaged += 1;
                     faults.extend(
-                        (damaged <= FILES_TOLD_MAX).then(|| format!("file {}: {error}", hex::encode(id))),
+                        (damaged <= FILES_LISTED_MAX).then(|| format!("file {}: {error}", hex::encode(id))),
                     );
                 }
             }
         }
     })?;
     faults.extend(store.and_then(Result::err).map(|error| error.to_string()));
-    faults.extend((damaged > FILES_TOLD_MAX).then(|| format!("{damaged} files are damaged in all")));
+    faults.extend((damaged > FILES_LISTED_MAX).then(|| format!("{damaged} files are damaged in all")));
     Ok((report.named > 0).then_some(report))
 }
 
 /// Opens the database read-only, and checks the tail of its write-ahead log. Returns an empty engine if the
 /// database was never opened.
 fn open(data: &DataDirectory) -> Result<(Arc<dyn Engine>, LogTail), DataError> {
-    let (path, made) = data.database()?;
-    if !made {
+    let (path, created) = data.database()?;
+    if !created {
         return Ok((Arc::new(MemoryEngine::new()), LogTail::Whole));
     }
     let options = RocksOptions::default();
@@ -137,7 +137,7 @@ pub fn verify(
     let data = DataDirectory::open(directory)?;
     let record = data.identity.record().clone();
     let mut faults = Vec::new();
-    if let Some(Remembered { reason, since, .. }) = quarantine::remembered(directory)
+    if let Some(QuarantineRecord { reason, since, .. }) = quarantine::recorded(directory)
         .map_err(|source| DataError::Io { path: directory.join(quarantine::FILE), source })?
     {
         faults.push(format!("quarantined since {since}: {reason}"));
@@ -162,16 +162,16 @@ pub fn verify(
     // The Raft configuration can be empty, because only a store that has applied nothing uses it.
     let genesis = Genesis { chain: record.genesis_chain(), conf_state: bytes::Bytes::new() };
     let state = StateStore::open(engine, genesis)?;
-    let mark = state.mark().clone();
-    if mark.index > last {
-        faults.push(format!("applied index {} is beyond the log's end {last}", mark.index));
+    let applied = state.position().clone();
+    if applied.index > last {
+        faults.push(format!("applied index {} is beyond the log's end {last}", applied.index));
     }
     let view = state.reader().view();
     // A member that joined a restored or recovered cluster does not know the initial hash (h₀) of its chain.
     let later = &record.later;
     let elsewhere = later.joined && later.generation > FIRST_GENERATION && later.genesis.is_none();
     let genesis = (!elsewhere).then(|| record.genesis_chain());
-    let journal_rows = journal(&view, genesis, &mark, &mut faults)?;
+    let journal_rows = verify_journal(&view, genesis, &applied, &mut faults)?;
     match view.founding()? {
         Some((cluster, _)) if cluster != record.cluster => {
             faults.push(format!(
@@ -180,7 +180,7 @@ pub fn verify(
             ));
         }
         Some(_) => {}
-        None if mark.index > 1 => faults.push("there is no founding commit".into()),
+        None if applied.index > 1 => faults.push("there is no founding commit".into()),
         None => {}
     }
     let digest = match view.digest() {
@@ -190,7 +190,7 @@ pub fn verify(
             String::new()
         }
     };
-    let files = match files(directory, files_key, &view, &mut faults) {
+    let files = match verify_files(directory, files_key, &view, &mut faults) {
         Ok(files) => files,
         Err(error) => {
             faults.push(fault(error)?);
@@ -204,10 +204,10 @@ pub fn verify(
         ));
     }
     if let LogTail::Damaged(detail) = log_tail {
-        doubts.push(format!("{TORN} ({detail})"));
+        doubts.push(format!("{TORN_WARNING} ({detail})"));
     }
     let security_events = match security_log::verify(directory, security_archive) {
-        Ok(Held { head, elsewhere }) => {
+        Ok(VerifiedChain { head, gaps: elsewhere }) => {
             doubts.extend(elsewhere.iter().map(|(from, to)| {
                 format!(
                     "lines {from} to {to} of the security log are not here, and those behind them are whole: if they were \
@@ -227,9 +227,9 @@ pub fn verify(
         incarnation: record.incarnation,
         log_first: log.first_index(),
         log_last: last,
-        applied: mark.index,
+        applied: applied.index,
         journal_rows,
-        chain: hex::encode(mark.chain),
+        chain: hex::encode(applied.chain),
         digest,
         security_events,
         files,
@@ -240,10 +240,10 @@ pub fn verify(
 
 /// Verifies the journal's hash chain up to the applied index, and returns the last valid index. Stops at the
 /// first error, which explains all later ones. Without `genesis`, the first row's hash is trusted.
-fn journal(
+fn verify_journal(
     view: &StateView,
     genesis: Option<[u8; 32]>,
-    mark: &AppliedMark,
+    applied: &AppliedPosition,
     faults: &mut Vec<String>,
 ) -> Result<u64, DataError> {
     let (mut chain, mut at) = (genesis.unwrap_or_default(), 0);
@@ -268,12 +268,12 @@ fn journal(
             }
             (chain, at) = (row.chain, row.index);
         }
-        if rows.is_empty() || at >= mark.index {
+        if rows.is_empty() || at >= applied.index {
             break;
         }
     }
-    if (at, chain) != (mark.index, mark.chain) {
-        faults.push(format!("the journal ends at {at}, but {} was applied", mark.index));
+    if (at, chain) != (applied.index, applied.chain) {
+        faults.push(format!("the journal ends at {at}, but {} was applied", applied.index));
     }
     Ok(at)
 }

@@ -5,7 +5,7 @@ use crate::settings::Settings;
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use okno_api::features::{
-    cluster::members, offices::servers::Machines, workstations::attendance::Attendance,
+    cluster::members, offices::servers::OfficeServers, workstations::attendance::Attendance,
 };
 use okno_cluster::{
     ClusterHandle, ClusterSettings, ConnectError, ForwardError, ForwardHandler, NodeId, PeerConnector,
@@ -13,7 +13,7 @@ use okno_cluster::{
 };
 use okno_infra::{tls::PeerDialer, traces::Traces};
 use okno_runtime::{
-    End, Forwarder, RuntimeFigures, RuntimeSettings,
+    FatalError, Forwarder, RuntimeMetrics, RuntimeSettings,
     codec::{WIRE_FORM_ATTENDANCE, WIRE_FORM_MEMBERS, WIRE_FORM_OFFICES, trace_of},
     intake::Intake,
 };
@@ -30,15 +30,15 @@ impl PeerConnector for Connector {
     ) -> BoxFuture<'a, Result<tonic::transport::Channel, ConnectError>> {
         Box::pin(async move {
             let channel = self.0.channel(node, address).await;
-            channel.map_err(|error| ConnectError(okno_infra::chain(&error)))
+            channel.map_err(|error| ConnectError(okno_infra::error_chain(&error)))
         })
     }
 }
 
 /// Forwards the runtime's calls to the leader over the cluster's peer streams.
-pub struct Forwarding(pub Arc<ClusterHandle>);
+pub struct ClusterForwarder(pub Arc<ClusterHandle>);
 
-impl Forwarder for Forwarding {
+impl Forwarder for ClusterForwarder {
     fn forward(
         &self,
         to: NodeId,
@@ -52,36 +52,36 @@ impl Forwarder for Forwarding {
 
 /// Dispatches the messages that other nodes forward to this one: workstation and office server reports,
 /// membership changes, and calls. A call gets a span in its caller's trace.
-pub struct Forwarded {
+pub struct ForwardDispatcher {
     pub cluster: Arc<ClusterHandle>,
     pub handler: Arc<dyn ForwardHandler>,
     pub attendance: Arc<Attendance>,
-    pub machines: Arc<Machines>,
+    pub offices: Arc<OfficeServers>,
     pub traces: Arc<Traces>,
 }
 
-impl ForwardHandler for Forwarded {
+impl ForwardHandler for ForwardDispatcher {
     fn handle(&self, from: NodeId, payload: Bytes) -> BoxFuture<'static, Bytes> {
-        if let Some(told) = payload.strip_prefix(&[WIRE_FORM_ATTENDANCE]) {
-            self.attendance.hear(from, told);
+        if let Some(report) = payload.strip_prefix(&[WIRE_FORM_ATTENDANCE]) {
+            self.attendance.receive_report(from, report);
             return Box::pin(std::future::ready(Bytes::new()));
         }
-        if let Some(told) = payload.strip_prefix(&[WIRE_FORM_OFFICES]) {
-            self.machines.hear(from, told);
+        if let Some(report) = payload.strip_prefix(&[WIRE_FORM_OFFICES]) {
+            self.offices.receive_report(from, report);
             return Box::pin(std::future::ready(Bytes::new()));
         }
         if payload.starts_with(&[WIRE_FORM_MEMBERS]) {
             let cluster = self.cluster.clone();
-            return Box::pin(async move { members::carry_out_for(&cluster, from, &payload[1..]).await });
+            return Box::pin(async move { members::execute_forwarded(&cluster, from, &payload[1..]).await });
         }
         let span = trace_of(&payload).and_then(|trace| self.traces.forwarded(from, trace));
-        let answer = self.handler.handle(from, payload);
+        let response = self.handler.handle(from, payload);
         match span {
-            None => answer,
+            None => response,
             Some(span) => Box::pin(async move {
-                let answer = answer.await;
+                let response = response.await;
                 span.done();
-                answer
+                response
             }),
         }
     }
@@ -104,9 +104,9 @@ pub fn runtime_settings(
     intake: Arc<Intake>,
 ) -> RuntimeSettings {
     let closed = cluster.clone();
-    let fatal = Arc::new(move |end: End| match end {
-        End::Rot(reason) => closed.quarantine(&reason, REMEDY_REBUILD),
-        End::Failed(reason) => {
+    let fatal = Arc::new(move |end: FatalError| match end {
+        FatalError::Corruption(reason) => closed.quarantine(&reason, REMEDY_REBUILD),
+        FatalError::Failed(reason) => {
             tracing::error!(reason, "the process ends");
             std::process::exit(EXIT_PANIC);
         }
@@ -120,30 +120,30 @@ pub fn runtime_settings(
 }
 
 /// Flattens the runtime's counters into metric names and values, summed over all shards.
-pub fn runtime_figures(figures: &RuntimeFigures) -> Vec<(&'static str, f64)> {
-    let mut found = vec![
-        ("calls_local_total", figures.gateway.local as f64),
-        ("calls_forwarded_total", figures.gateway.forwarded as f64),
-        ("calls_received_total", figures.gateway.received as f64),
-        ("calls_done_total", figures.gateway.done as f64),
-        ("calls_refused_total", figures.gateway.refused as f64),
-        ("calls_not_applied_total", figures.gateway.not_applied as f64),
-        ("calls_unknown_total", figures.gateway.unknown as f64),
-        ("call_retries_total", figures.gateway.retries as f64),
-        ("courier_in_flight", figures.courier.in_flight as f64),
-        ("courier_parked", figures.courier.parked as f64),
-        ("courier_delivered_total", figures.courier.delivered as f64),
-        ("courier_failed_total", figures.courier.failed as f64),
-        ("courier_buried_total", figures.courier.buried as f64),
-        ("timers_in_flight", figures.timers.in_flight as f64),
-        ("timers_parked", figures.timers.parked as f64),
-        ("timers_fired_total", figures.timers.fired as f64),
-        ("timers_overdue_ms", figures.timers.overdue_ms as f64),
-        ("message_targets", figures.message_depths.0 as f64),
-        ("message_depth_max", f64::from(figures.message_depths.1)),
+pub fn runtime_metrics(metrics: &RuntimeMetrics) -> Vec<(&'static str, f64)> {
+    let mut values = vec![
+        ("calls_local_total", metrics.gateway.local as f64),
+        ("calls_forwarded_total", metrics.gateway.forwarded as f64),
+        ("calls_received_total", metrics.gateway.received as f64),
+        ("calls_done_total", metrics.gateway.done as f64),
+        ("calls_refused_total", metrics.gateway.refused as f64),
+        ("calls_not_applied_total", metrics.gateway.not_applied as f64),
+        ("calls_unknown_total", metrics.gateway.unknown as f64),
+        ("call_retries_total", metrics.gateway.retries as f64),
+        ("courier_in_flight", metrics.courier.in_flight as f64),
+        ("courier_parked", metrics.courier.parked as f64),
+        ("courier_delivered_total", metrics.courier.delivered as f64),
+        ("courier_failed_total", metrics.courier.failed as f64),
+        ("courier_buried_total", metrics.courier.dead_lettered as f64),
+        ("timers_in_flight", metrics.timers.in_flight as f64),
+        ("timers_parked", metrics.timers.parked as f64),
+        ("timers_fired_total", metrics.timers.fired as f64),
+        ("timers_overdue_ms", metrics.timers.overdue_ms as f64),
+        ("message_targets", metrics.message_depths.0 as f64),
+        ("message_depth_max", f64::from(metrics.message_depths.1)),
     ];
-    let sum = |of: fn(&okno_runtime::shard::ShardFigures) -> f64| figures.shards.iter().map(of).sum::<f64>();
-    found.extend([
+    let sum = |of: fn(&okno_runtime::shard::ShardMetrics) -> f64| metrics.shards.iter().map(of).sum::<f64>();
+    values.extend([
         ("entities_resident", sum(|shard| shard.residents as f64)),
         ("callers_waiting", sum(|shard| shard.callers as f64)),
         ("activations_total", sum(|shard| shard.activations as f64)),
@@ -154,5 +154,5 @@ pub fn runtime_figures(figures: &RuntimeFigures) -> Vec<(&'static str, f64)> {
         ("refusals_total", sum(|shard| shard.refusals as f64)),
         ("remembered_total", sum(|shard| shard.remembered as f64)),
     ]);
-    found
+    values
 }

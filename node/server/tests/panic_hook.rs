@@ -28,21 +28,21 @@ fn main() {
         return;
     }
     // `RUST_BACKTRACE=full` must not cause a backtrace.
-    let (line, took) = outcome(&[("RUST_BACKTRACE", "full")]);
+    let (line, took) = run_child(&[("RUST_BACKTRACE", "full")]);
     assert_eq!(line["level"], "ERROR", "{line}");
     assert_eq!(line["panic"], "poisoned case 42", "{line}");
     assert_eq!(line["thread"], "okno-shard-7", "{line}");
     assert!(line["location"].as_str().is_some_and(|text| text.contains("panic_hook.rs:")), "{line}");
     assert!(line.get("backtrace").is_none(), "{line}");
-    let (line, with) = outcome(&[(panics::BACKTRACE, "1")]);
+    let (line, with) = run_child(&[(panics::BACKTRACE, "1")]);
     assert!(line["backtrace"].as_str().is_some_and(|text| text.contains("panic_hook.rs")), "{line}");
-    let (line, _) = outcome(&[(panics::BACKTRACE, "0")]);
+    let (line, _) = run_child(&[(panics::BACKTRACE, "0")]);
     assert!(line.get("backtrace").is_none(), "{line}");
     println!("a panic holds its thread for {took:?}, with a backtrace for {with:?}");
 }
 
 /// Runs the child with the given environment. Returns its single log line and the duration of its panic.
-fn outcome(environment: &[(&str, &str)]) -> (serde_json::Value, Duration) {
+fn run_child(environment: &[(&str, &str)]) -> (serde_json::Value, Duration) {
     let output = Command::new(std::env::current_exe().expect("a running program has a file"))
         .env_remove("RUST_BACKTRACE")
         .env_remove("RUST_LIB_BACKTRACE")
@@ -52,10 +52,10 @@ fn outcome(environment: &[(&str, &str)]) -> (serde_json::Value, Duration) {
         .output()
         .expect("it starts itself");
     assert!(output.status.success(), "{output:?}");
-    let told = String::from_utf8(output.stderr).expect("text");
-    let mut lines = told.lines();
+    let stderr = String::from_utf8(output.stderr).expect("text");
+    let mut lines = stderr.lines();
     let line = serde_json::from_str(lines.next().expect("a line")).expect("JSON");
-    assert_eq!(lines.next(), None, "one line a panic: {told}");
+    assert_eq!(lines.next(), None, "one line a panic: {stderr}");
     let took = String::from_utf8(output.stdout).expect("text").trim().parse().expect("microseconds");
     (line, Duration::from_micros(took))
 }

@@ -13,12 +13,12 @@ use serde::Serialize;
 use crate::cms;
 use crate::gost::{self, Key, failure};
 use crate::settings::{KeyFiles, Settings, files};
-use crate::trust::{List, Trust, certificates_in, moment};
+use crate::trust::{Crl, Trust, certificates_in, moment};
 
 /// How long before a certificate expires warnings begin, in seconds.
-const NOTICE: i64 = 30 * 86_400;
+const EXPIRY_WARNING: i64 = 30 * 86_400;
 
-pub struct Means {
+pub struct Backend {
     keys: BTreeMap<String, Key>,
     trust: Trust,
 }
@@ -26,13 +26,13 @@ pub struct Means {
 /// The payload of a successful response, sent under the JSON key `ok`.
 #[derive(Debug, Serialize)]
 #[serde(untagged)]
-pub enum Given {
+pub enum Success {
     Hello(Hello),
     Value(Value),
     Verified(Box<Verified>),
 }
 
-impl Means {
+impl Backend {
     /// Loads all keys, certificates and revocation lists. The error names the first invalid file.
     pub fn load(settings: &Settings) -> Result<Self> {
         let trusted = files(&settings.trusted)?
@@ -42,7 +42,7 @@ impl Means {
             .concat();
         let lists = files(&settings.revocation_lists)?
             .iter()
-            .map(|file| List::all_in(file))
+            .map(|file| Crl::all_in(file))
             .collect::<Result<Vec<_>>>()?;
         let keys = settings.keys.iter().map(|(name, files)| {
             Ok((name.clone(), load_key(files).with_context(|| format!("key `{name}`"))?))
@@ -58,8 +58,8 @@ impl Means {
     pub fn warnings(&self) -> Vec<String> {
         let now = jiff::Timestamp::now().as_second();
         let keys = self.keys.iter().filter_map(|(name, key)| {
-            match self.trust.judge(&key.certificate, &key.issuers, now) {
-                Ok(own) if own.not_after < now + NOTICE => {
+            match self.trust.validate(&key.certificate, &key.issuers, now) {
+                Ok(own) if own.not_after < now + EXPIRY_WARNING => {
                     Some(format!("key `{name}`: its certificate runs out {}", moment(own.not_after)))
                 }
                 Ok(_) => None,
@@ -75,8 +75,8 @@ impl Means {
     }
 
     /// Answers a call. A refusal may leave content unread.
-    pub fn answer(&self, call: &Call, content: &mut dyn Read) -> Result<Given, Refusal> {
-        let value = |bytes| Given::Value(Value { value: Base64(bytes) });
+    pub fn answer(&self, call: &Call, content: &mut dyn Read) -> Result<Success, Refusal> {
+        let value = |bytes| Success::Value(Value { value: Base64(bytes) });
         let when = |at: &Option<i64>| at.unwrap_or_else(|| jiff::Timestamp::now().as_second());
         Ok(match call {
             Call::Hello => {
@@ -85,7 +85,7 @@ impl Means {
                     env!("CARGO_PKG_VERSION"),
                     openssl::version::version()
                 );
-                Given::Hello(Hello { version: VERSION, means })
+                Success::Hello(Hello { version: VERSION, means })
             }
             Call::Certificate { key } => value(self.key(key)?.certificate.to_der().map_err(failure)?),
             Call::Digest { algorithm } => value(gost::digest(*algorithm, content)?),
@@ -101,7 +101,7 @@ impl Means {
                     &gost::digest(gost::algorithm_in(&certificate)?, content)?,
                     &signature.0,
                 )?;
-                Given::Verified(Box::new(self.trust.judge(&certificate, &[], when(at))?))
+                Success::Verified(Box::new(self.trust.validate(&certificate, &[], when(at))?))
             }
             Call::VerifyCms { signature, .. } if signature.0.len() > MAX_SIGNATURE => {
                 return Err(Refusal::new(
@@ -114,9 +114,9 @@ impl Means {
                 let all = signed
                     .signers
                     .iter()
-                    .map(|signer| self.trust.judge(signer, &signed.certificates, when(at)))
+                    .map(|signer| self.trust.validate(signer, &signed.certificates, when(at)))
                     .collect::<Result<Vec<_>, _>>()?;
-                Given::Verified(Box::new(all.into_iter().next().ok_or_else(|| failure("no signer"))?))
+                Success::Verified(Box::new(all.into_iter().next().ok_or_else(|| failure("no signer"))?))
             }
         })
     }

@@ -11,7 +11,7 @@ use okno_ber::tag::{FIRST, INTEGER, OCTETS, SEQUENCE, SET};
 use okno_signing::{Algorithm, Reason, Refusal};
 use openssl::x509::X509;
 
-use crate::der::{self, put};
+use crate::der::{self, encode};
 use crate::gost::{self, Key, failure};
 
 const DATA: &[u8] = b"\x2a\x86\x48\x86\xf7\x0d\x01\x07\x01";
@@ -30,48 +30,48 @@ pub fn sign(key: &Key, content: &mut dyn Read) -> Result<Vec<u8>, Refusal> {
     let certificate = key.certificate.to_der().map_err(failure)?;
     let (issuer, serial) =
         issuer_and_serial(&certificate).ok_or_else(|| failure("the key's certificate cannot be read"))?;
-    let attribute = |name, value: Vec<u8>| put(SEQUENCE, &[&der::oid(name), &put(SET, &[&value])]);
-    let named = put(SEQUENCE, &[&put(SEQUENCE, &[&put(0xa4, &[issuer])]), serial]);
-    let certificate_id = put(
+    let attribute = |name, value: Vec<u8>| encode(SEQUENCE, &[&der::oid(name), &encode(SET, &[&value])]);
+    let named = encode(SEQUENCE, &[&encode(SEQUENCE, &[&encode(0xa4, &[issuer])]), serial]);
+    let certificate_id = encode(
         SEQUENCE,
-        &[&digest_name, &put(OCTETS, &[&gost::digest(algorithm, &mut &certificate[..])?]), &named],
+        &[&digest_name, &encode(OCTETS, &[&gost::digest(algorithm, &mut &certificate[..])?]), &named],
     );
     let mut attributes = [
         attribute(CONTENT_TYPE, der::oid(DATA)),
         attribute(SIGNING_TIME, der::time(jiff::Timestamp::now())),
-        attribute(MESSAGE_DIGEST, put(OCTETS, &[&gost::digest(algorithm, content)?])),
-        attribute(SIGNING_CERTIFICATE, put(SEQUENCE, &[&put(SEQUENCE, &[&certificate_id])])),
+        attribute(MESSAGE_DIGEST, encode(OCTETS, &[&gost::digest(algorithm, content)?])),
+        attribute(SIGNING_CERTIFICATE, encode(SEQUENCE, &[&encode(SEQUENCE, &[&certificate_id])])),
     ];
     attributes.sort();
     let attributes = attributes.concat();
-    let signature = gost::sign(&key.private, &mut &put(SET, &[&attributes])[..])?;
-    let one = put(INTEGER, &[&[1]]);
-    let signer = put(
+    let signature = gost::sign(&key.private, &mut &encode(SET, &[&attributes])[..])?;
+    let one = encode(INTEGER, &[&[1]]);
+    let signer = encode(
         SEQUENCE,
         &[
             &one,
-            &put(SEQUENCE, &[issuer, serial]),
+            &encode(SEQUENCE, &[issuer, serial]),
             &digest_name,
-            &put(FIRST, &[&attributes]),
+            &encode(FIRST, &[&attributes]),
             &der::algorithm(&gost::key_oid(algorithm)),
-            &put(OCTETS, &[&signature]),
+            &encode(OCTETS, &[&signature]),
         ],
     );
     let mut certificates =
         key.issuers.iter().map(|issuer| issuer.to_der().map_err(failure)).collect::<Result<Vec<_>, _>>()?;
     certificates.push(certificate.clone());
     certificates.sort();
-    let signed = put(
+    let signed = encode(
         SEQUENCE,
         &[
             &one,
-            &put(SET, &[&digest_name]),
-            &put(SEQUENCE, &[&der::oid(DATA)]),
-            &put(FIRST, &[&certificates.concat()]),
-            &put(SET, &[&signer]),
+            &encode(SET, &[&digest_name]),
+            &encode(SEQUENCE, &[&der::oid(DATA)]),
+            &encode(FIRST, &[&certificates.concat()]),
+            &encode(SET, &[&signer]),
         ],
     );
-    Ok(put(SEQUENCE, &[&der::oid(SIGNED_DATA), &put(FIRST, &[&signed])]))
+    Ok(encode(SEQUENCE, &[&der::oid(SIGNED_DATA), &encode(FIRST, &[&signed])]))
 }
 
 /// The signers of a signature and all certificates included in it. None has been validated yet.
@@ -108,7 +108,7 @@ pub fn verify(signature: &[u8], content: &mut dyn Read) -> Result<Signed, Refusa
                 }
                 Some((all, _)) => gost::verify(
                     &signer.certificate,
-                    &gost::digest(*algorithm, &mut &put(SET, &[all])[..])?,
+                    &gost::digest(*algorithm, &mut &encode(SET, &[all])[..])?,
                     signer.signature,
                 )?,
             }

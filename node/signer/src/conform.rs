@@ -79,16 +79,16 @@ pub async fn run(socket: &Path, key: &str, trial: Option<&Path>) -> Vec<Finding>
     findings
 }
 
-fn same<T: PartialEq + std::fmt::Debug>(got: T, due: T) -> Result<()> {
-    ensure!(got == due, "{got:?} where {due:?} is due");
+fn same<T: PartialEq + std::fmt::Debug>(got: T, expected: T) -> Result<()> {
+    ensure!(got == expected, "{got:?} where {expected:?} is due");
     Ok(())
 }
 
-fn refused(answer: Result<Verified, Error>, due: Reason) -> Result<()> {
+fn refused(answer: Result<Verified, Error>, expected: Reason) -> Result<()> {
     match answer {
-        Ok(_) => bail!("accepted where `{due}` is due"),
-        Err(error) if error.reason() == Some(due) => Ok(()),
-        Err(error) => bail!("`{due}` is due, but {error}"),
+        Ok(_) => bail!("accepted where `{expected}` is due"),
+        Err(error) if error.reason() == Some(expected) => Ok(()),
+        Err(error) => bail!("`{expected}` is due, but {error}"),
     }
 }
 
@@ -197,7 +197,7 @@ fn side_by_side(socket: &Path) -> Result<()> {
 }
 
 /// Makes a raw and a CMS signature with a trial key and returns the signer's verification of each.
-async fn judged(signer: &Signer, folder: &Path, holder: &str) -> Result<[Result<Verified, Error>; 2]> {
+async fn verify_both(signer: &Signer, folder: &Path, holder: &str) -> Result<[Result<Verified, Error>; 2]> {
     let key = trial::key(folder, holder)?;
     let (raw, detached) = (gost::sign(&key.private, &mut &*CONTENT)?, cms::sign(&key, &mut &*CONTENT)?);
     Ok([
@@ -208,7 +208,7 @@ async fn judged(signer: &Signer, folder: &Path, holder: &str) -> Result<[Result<
 
 async fn good(signer: &Signer, folder: &Path) -> Result<()> {
     let serial = hex::encode(trial::key(folder, "officer")?.certificate.serial_number().to_bn()?.to_vec());
-    judged(signer, folder, "officer").await?.into_iter().try_for_each(|answer| {
+    verify_both(signer, folder, "officer").await?.into_iter().try_for_each(|answer| {
         let Verified { snils, serial: named, name, revocation_checked, .. } = answer?;
         same(
             (snils.as_deref(), &named, name.as_str(), revocation_checked),
@@ -217,8 +217,8 @@ async fn good(signer: &Signer, folder: &Path) -> Result<()> {
     })
 }
 
-async fn bad(signer: &Signer, folder: &Path, holder: &str, due: Reason) -> Result<()> {
-    judged(signer, folder, holder).await?.into_iter().try_for_each(|answer| refused(answer, due))
+async fn bad(signer: &Signer, folder: &Path, holder: &str, expected: Reason) -> Result<()> {
+    verify_both(signer, folder, holder).await?.into_iter().try_for_each(|answer| refused(answer, expected))
 }
 
 async fn earlier(signer: &Signer, folder: &Path) -> Result<()> {

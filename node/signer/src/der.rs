@@ -4,7 +4,7 @@ use jiff::Timestamp;
 use okno_ber::tag::{NULL, OID, SEQUENCE};
 
 /// Encodes a value with this tag and the concatenated pieces as its body.
-pub fn put(tag: u8, pieces: &[&[u8]]) -> Vec<u8> {
+pub fn encode(tag: u8, pieces: &[&[u8]]) -> Vec<u8> {
     let body = pieces.concat();
     let mut value = vec![tag];
     if body.len() < 0x80 {
@@ -19,16 +19,20 @@ pub fn put(tag: u8, pieces: &[&[u8]]) -> Vec<u8> {
 }
 
 pub fn oid(oid: &[u8]) -> Vec<u8> {
-    put(OID, &[oid])
+    encode(OID, &[oid])
 }
 
 /// An `AlgorithmIdentifier` without parameters.
 pub fn algorithm(name: &[u8]) -> Vec<u8> {
-    put(SEQUENCE, &[&oid(name), &put(NULL, &[])])
+    encode(SEQUENCE, &[&oid(name), &encode(NULL, &[])])
 }
 
 /// `UTCTime` up to 2049, `GeneralizedTime` after, as RFC 5280 and 5652 want.
 pub fn time(at: Timestamp) -> Vec<u8> {
     let text = at.strftime("%Y%m%d%H%M%SZ").to_string();
-    if text.as_str() < "2050" { put(0x17, &[&text.as_bytes()[2..]]) } else { put(0x18, &[text.as_bytes()]) }
+    if text.as_str() < "2050" {
+        encode(0x17, &[&text.as_bytes()[2..]])
+    } else {
+        encode(0x18, &[text.as_bytes()])
+    }
 }

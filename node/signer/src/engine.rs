@@ -11,20 +11,20 @@ use std::process::Command;
 use anyhow::{Context as _, Result, bail};
 use openssl::hash::MessageDigest;
 
-const ENTERED: &str = "OKNO_SIGNER_ENGINE_ASKED";
+const REEXEC_ENV: &str = "OKNO_SIGNER_ENGINE_ASKED";
 const CONFIGURATION: &str = "openssl_conf = all\n[all]\nengines = engines\n[engines]\ngost = gost\n[gost]\nengine_id = gost\ndefault_algorithms = ALL\ninit = 1\n";
 
 /// Makes the GOST algorithms available. Call it first in `main`: it may re-execute the process (keeping its
 /// id) and replaces its standard input.
 pub fn enter() -> Result<()> {
-    if std::env::var_os(ENTERED).is_none() {
+    if std::env::var_os(REEXEC_ENV).is_none() {
         let (reader, mut writer) = std::io::pipe()?;
         writer.write_all(CONFIGURATION.as_bytes())?;
         drop(writer);
         let mut again = Command::new(std::env::current_exe()?);
         again
             .args(std::env::args_os().skip(1))
-            .env(ENTERED, "1")
+            .env(REEXEC_ENV, "1")
             .env("OPENSSL_CONF", "/dev/stdin")
             .stdin(reader);
         return Err(again.exec()).context("cannot start anew with the GOST engine");

@@ -6,7 +6,7 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use clap::{Parser, Subcommand};
-use okno_signer::backend::Means;
+use okno_signer::backend::Backend;
 use okno_signer::settings::Settings;
 use okno_signer::{conform, engine, serve, trial};
 use tracing_subscriber::EnvFilter;
@@ -67,7 +67,7 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
         Some(Command::Trial { dir, revoke, list_days }) => {
             let made = trial::make(&dir)?;
             if revoke.is_some() || list_days.is_some() {
-                trial::relist(&dir, revoke.as_deref(), list_days.unwrap_or(3650).into())?;
+                trial::reissue_crl(&dir, revoke.as_deref(), list_days.unwrap_or(3650).into())?;
                 println!("The revocation list was issued anew.");
             }
             println!(
@@ -88,18 +88,18 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
                     Err(error) => println!("BROKEN  {rule}: {error:#}"),
                 }
             }
-            let kept = findings.iter().filter(|(_, outcome)| outcome.is_ok()).count();
-            println!("{kept} of {} rules are kept.", findings.len());
+            let passed = findings.iter().filter(|(_, outcome)| outcome.is_ok()).count();
+            println!("{passed} of {} rules are kept.", findings.len());
             if trial.is_none() {
                 println!("Expired, revoked and foreign certificates were not tried: that needs --trial.");
             }
-            if kept < findings.len() {
+            if passed < findings.len() {
                 return Ok(ExitCode::FAILURE);
             }
         }
         None if arguments.check => {
             let settings = Settings::load(&arguments.config)?;
-            Means::load(&settings)?.warnings().iter().for_each(|warning| println!("warning: {warning}"));
+            Backend::load(&settings)?.warnings().iter().for_each(|warning| println!("warning: {warning}"));
             println!("{} can be served; keys: {}.", arguments.config.display(), settings.keys.len());
         }
         None => {

@@ -12,21 +12,21 @@ use anyhow::{Context as _, Result, ensure};
 use okno_signing::contract::{Answer, MAX_CONTENT, MAX_LINE, Request};
 use okno_signing::{Reason, Refusal};
 
-use crate::backend::{Given, Means};
+use crate::backend::{Backend, Success};
 use crate::settings::{Settings, files};
 
 const MAX_CONNECTIONS: usize = 128;
 /// Read and write timeout, after which an idle or stalled connection is closed.
-const SILENCE: Duration = Duration::from_secs(120);
-const LOOK_AT_FILES: Duration = Duration::from_secs(1);
+const IO_TIMEOUT: Duration = Duration::from_secs(120);
+const POLL_EVERY: Duration = Duration::from_secs(1);
 const REPEAT_WARNINGS: Duration = Duration::from_secs(3600);
 
-type Current = RwLock<Arc<Means>>;
+type Current = RwLock<Arc<Backend>>;
 
 /// Serves until the process is terminated. It has no state to save, so any signal is safe.
 pub fn serve(settings: Settings) -> Result<()> {
     let seen = stamps(&settings);
-    let current = Arc::new(RwLock::new(Arc::new(Means::load(&settings)?)));
+    let current = Arc::new(RwLock::new(Arc::new(Backend::load(&settings)?)));
     let listener = listen(&settings.socket)?;
     tracing::info!(socket = %settings.socket.display(), keys = settings.keys.len(), "the signer is ready");
     let watched = Arc::clone(&current);
@@ -37,7 +37,7 @@ pub fn serve(settings: Settings) -> Result<()> {
             Ok((stream, _)) => stream,
             Err(error) => {
                 tracing::warn!(%error, "cannot take a connection");
-                std::thread::sleep(LOOK_AT_FILES);
+                std::thread::sleep(POLL_EVERY);
                 continue;
             }
         };
@@ -50,7 +50,7 @@ pub fn serve(settings: Settings) -> Result<()> {
         }
         let (current, place) = (Arc::clone(&current), Arc::clone(&open));
         let started = std::thread::Builder::new().spawn(move || {
-            if let Err(error) = converse(&stream, &current) {
+            if let Err(error) = serve_connection(&stream, &current) {
                 tracing::debug!(%error, "a connection ended");
             }
             drop(place);
@@ -75,9 +75,9 @@ fn listen(socket: &Path) -> Result<UnixListener> {
     Ok(listener)
 }
 
-fn converse(stream: &UnixStream, current: &Current) -> io::Result<()> {
-    stream.set_read_timeout(Some(SILENCE))?;
-    stream.set_write_timeout(Some(SILENCE))?;
+fn serve_connection(stream: &UnixStream, current: &Current) -> io::Result<()> {
+    stream.set_read_timeout(Some(IO_TIMEOUT))?;
+    stream.set_write_timeout(Some(IO_TIMEOUT))?;
     let mut reader = BufReader::with_capacity(64 << 10, stream);
     loop {
         let mut line = Vec::new();
@@ -110,7 +110,7 @@ fn converse(stream: &UnixStream, current: &Current) -> io::Result<()> {
             );
         }
         let mut content = (&mut reader).take(request.length);
-        let answer = means(current).answer(&request.call, &mut content);
+        let answer = backend(current).answer(&request.call, &mut content);
         io::copy(&mut content, &mut io::sink())?;
         if content.limit() > 0 {
             // Never return a signature over truncated content.
@@ -123,7 +123,7 @@ fn converse(stream: &UnixStream, current: &Current) -> io::Result<()> {
     }
 }
 
-fn reply(mut stream: &UnixStream, answer: Result<Given, Refusal>) -> io::Result<()> {
+fn reply(mut stream: &UnixStream, answer: Result<Success, Refusal>) -> io::Result<()> {
     if let Err(refusal) = &answer {
         tracing::info!(reason = %refusal.reason, "refused");
     }
@@ -132,7 +132,7 @@ fn reply(mut stream: &UnixStream, answer: Result<Given, Refusal>) -> io::Result<
     stream.write_all(&line)
 }
 
-fn means(current: &Current) -> Arc<Means> {
+fn backend(current: &Current) -> Arc<Backend> {
     Arc::clone(&current.read().unwrap_or_else(PoisonError::into_inner))
 }
 
@@ -157,16 +157,16 @@ fn watch(settings: &Settings, current: &Current, mut seen: Stamps) {
     let mut warned: Option<Instant> = None;
     loop {
         if warned.is_none_or(|at| at.elapsed() > REPEAT_WARNINGS) {
-            means(current).warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
+            backend(current).warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
             warned = Some(Instant::now());
         }
-        std::thread::sleep(LOOK_AT_FILES);
+        std::thread::sleep(POLL_EVERY);
         let now = stamps(settings);
         if now == seen {
             continue;
         }
         seen = now;
-        match Means::load(settings) {
+        match Backend::load(settings) {
             Ok(means) => {
                 *current.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(means);
                 tracing::info!("keys, authorities and revocation lists were read anew");

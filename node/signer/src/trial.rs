@@ -16,15 +16,15 @@ use openssl::x509::extension::{AuthorityKeyIdentifier, BasicConstraints, KeyUsag
 use openssl::x509::{X509, X509Name};
 
 use crate::backend::load_key;
-use crate::der::{self, put};
+use crate::der::{self, encode};
 use crate::gost::{self, Key};
 use crate::settings::KeyFiles;
-use crate::trust::{List, certificates_in};
+use crate::trust::{Crl, certificates_in};
 
 const DAY: i64 = 86_400;
 /// The validity period of good certificates, in days from now.
 const GOOD: (i64, i64) = (-800, 3650);
-const RUN_OUT: (i64, i64) = (-400, -30);
+const EXPIRED: (i64, i64) = (-400, -30);
 
 /// The СНИЛС in `officer`, `expired`, `revoked` and `foreign`.
 pub const OFFICER_SNILS: &str = "11223344595";
@@ -68,18 +68,18 @@ pub fn make(folder: &Path) -> Result<bool> {
     std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
     let ours = issue(&[("CN", "Пробный удостоверяющий центр Okno")], None, GOOD)?;
     let other = issue(&[("CN", "Чужой удостоверяющий центр")], None, GOOD)?;
-    keep(folder, "ca", &ours)?;
+    save(folder, "ca", &ours)?;
     let mut settings = String::from(
         "# For trying things out: these signatures have no legal force.\nsocket = \"signer.sock\"\ntrusted = [\"ca.pem\"]\nrevocation_lists = [\"crl.pem\"]\n\n[keys]\n",
     );
     for (name, subject) in HOLDERS {
-        keep(
+        save(
             folder,
             name,
             &issue(
                 subject,
                 Some(if name == "foreign" { &other } else { &ours }),
-                if name == "expired" { RUN_OUT } else { GOOD },
+                if name == "expired" { EXPIRED } else { GOOD },
             )?,
         )?;
         settings += &format!("{name} = {{ key = \"{name}.key\", certificate = \"{name}.pem\" }}\n");
@@ -92,10 +92,10 @@ pub fn make(folder: &Path) -> Result<bool> {
 
 /// Reissues the revocation list, valid for `days` (outdated if negative), optionally revoking one more holder
 /// as of now.
-pub fn relist(folder: &Path, revoke: Option<&str>, days: i64) -> Result<()> {
+pub fn reissue_crl(folder: &Path, revoke: Option<&str>, days: i64) -> Result<()> {
     let now = Timestamp::now().as_second();
     let mut revoked: Vec<_> =
-        List::all_in(&folder.join("crl.pem"))?.iter().flat_map(|list| list.revoked().clone()).collect();
+        Crl::all_in(&folder.join("crl.pem"))?.iter().flat_map(|list| list.revoked().clone()).collect();
     if let Some(name) = revoke {
         let serial = serial_of(folder, name)?;
         if revoked.iter().all(|(known, _)| *known != serial) {
@@ -121,25 +121,25 @@ fn list(folder: &Path, revoked: Vec<(Vec<u8>, i64)>, until: i64) -> Result<()> {
     let time = |seconds| Timestamp::from_second(seconds).map(der::time);
     let entries = revoked
         .iter()
-        .map(|(serial, at)| Ok(put(SEQUENCE, &[&put(INTEGER, &[serial]), &time(*at)?])))
+        .map(|(serial, at)| Ok(encode(SEQUENCE, &[&encode(INTEGER, &[serial]), &time(*at)?])))
         .collect::<Result<Vec<_>>>()?;
-    let method = put(SEQUENCE, &[&der::oid(&gost::oid(3, 2))]);
+    let method = encode(SEQUENCE, &[&der::oid(&gost::oid(3, 2))]);
     let (issuer, from) =
         (authority.certificate.subject_name().to_der()?, Timestamp::now().as_second().min(until) - DAY);
-    let body = put(
+    let body = encode(
         SEQUENCE,
         &[
-            &put(INTEGER, &[&[1]]),
+            &encode(INTEGER, &[&[1]]),
             &method,
             &issuer,
             &time(from)?,
             &time(until)?,
-            &put(SEQUENCE, &[&entries.concat()]),
+            &encode(SEQUENCE, &[&entries.concat()]),
         ],
     );
     let signature = gost::sign(&authority.private, &mut &body[..])?;
     let text = base64::prelude::BASE64_STANDARD
-        .encode(put(SEQUENCE, &[&body, &method, &put(BITS, &[&[0], &signature])]));
+        .encode(encode(SEQUENCE, &[&body, &method, &encode(BITS, &[&[0], &signature])]));
     let lines = text.as_bytes().chunks(64).collect::<Vec<_>>().join(&b'\n');
     write(
         &folder.join("crl.pem"),
@@ -156,11 +156,11 @@ fn new_key() -> Result<PKey<Private>> {
     openssl::rand::rand_priv_bytes(&mut secret)?;
     // Little-endian: this keeps it below the order of the curve.
     secret[31] &= 0x7f;
-    let curve = put(SEQUENCE, &[&der::oid(CRYPTOPRO_A), &der::oid(&gost::digest_oid(Algorithm::Gost256))]);
-    let kind = put(SEQUENCE, &[&der::oid(&gost::key_oid(Algorithm::Gost256)), &curve]);
-    Ok(PKey::private_key_from_pkcs8(&put(
+    let curve = encode(SEQUENCE, &[&der::oid(CRYPTOPRO_A), &der::oid(&gost::digest_oid(Algorithm::Gost256))]);
+    let kind = encode(SEQUENCE, &[&der::oid(&gost::key_oid(Algorithm::Gost256)), &curve]);
+    Ok(PKey::private_key_from_pkcs8(&encode(
         SEQUENCE,
-        &[&put(INTEGER, &[&[0]]), &kind, &put(OCTETS, &[&secret])],
+        &[&encode(INTEGER, &[&[0]]), &kind, &encode(OCTETS, &[&secret])],
     ))?)
 }
 
@@ -201,7 +201,7 @@ fn issue(subject: Subject, issuer: Option<&Key>, days: (i64, i64)) -> Result<Key
     Ok(Key { private, certificate: made.build(), issuers: Vec::new() })
 }
 
-fn keep(folder: &Path, name: &str, key: &Key) -> Result<()> {
+fn save(folder: &Path, name: &str, key: &Key) -> Result<()> {
     write(&folder.join(format!("{name}.key")), &key.private.private_key_to_pem_pkcs8()?, 0o600)?;
     write(&folder.join(format!("{name}.pem")), &key.certificate.to_pem()?, 0o644)
 }

@@ -17,14 +17,14 @@ use crate::gost::failure;
 use crate::settings::WithoutList;
 
 /// Limit on the cached signature checks of one revocation list, one per issuer.
-const REMEMBERED: usize = 16;
+const ISSUERS_MAX: usize = 16;
 /// Limit on the number of cached chains.
 const CHAINS_MAX: usize = 256;
 
 pub struct Trust {
     store: X509Store,
     trusted: Vec<X509>,
-    pub lists: Vec<List>,
+    pub lists: Vec<Crl>,
     without_list: WithoutList,
     /// Cached chains by certificate DER. They are built from the store alone, so they do not depend on the
     /// time or on revocation lists. SMEV signs every message with the same certificate.
@@ -32,7 +32,7 @@ pub struct Trust {
 }
 
 /// A revocation list.
-pub struct List {
+pub struct Crl {
     signed: X509Crl,
     pub issuer: String,
     /// The list's `nextUpdate`, in seconds since 1970.
@@ -54,7 +54,7 @@ pub fn certificates_in(path: &Path) -> Result<Vec<X509>> {
         .ok_or_else(|| anyhow!("{} holds no certificate (PEM or DER)", path.display()))
 }
 
-impl List {
+impl Crl {
     /// The lists of a file: DER, or any number in PEM.
     pub fn all_in(path: &Path) -> Result<Vec<Self>> {
         let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
@@ -74,7 +74,7 @@ impl List {
         let (signed, (_, list)) =
             (X509Crl::from_der(der).ok()?, CertificateRevocationList::from_der(der).ok()?);
         Some(Self {
-            issuer: written(signed.issuer_name()),
+            issuer: display_name(signed.issuer_name()),
             signed,
             until: list.next_update().map(|due| due.timestamp()),
             whole: list.extensions().iter().all(|extension| extension.oid.to_id_string() != "2.5.29.27"),
@@ -97,7 +97,7 @@ impl List {
         }
         let Ok(der) = issuer.to_der() else { return false };
         let mut known = self.signed_by.lock().unwrap_or_else(PoisonError::into_inner);
-        if known.len() >= REMEMBERED {
+        if known.len() >= ISSUERS_MAX {
             known.clear();
         }
         *known
@@ -107,7 +107,7 @@ impl List {
 }
 
 impl Trust {
-    pub fn new(trusted: Vec<X509>, lists: Vec<List>, without_list: WithoutList) -> Result<Self> {
+    pub fn new(trusted: Vec<X509>, lists: Vec<Crl>, without_list: WithoutList) -> Result<Self> {
         let mut store = X509StoreBuilder::new()?;
         // Whatever the region names is trusted, root or not. Dates are judged below, for the moment asked about.
         store.set_flags(X509VerifyFlags::PARTIAL_CHAIN | X509VerifyFlags::NO_CHECK_TIME)?;
@@ -117,16 +117,16 @@ impl Trust {
 
     /// Parses a certificate, or takes it from the chain cache.
     pub fn certificate(&self, der: &[u8]) -> Option<X509> {
-        self.remembered(der).and_then(|chain| chain.into_iter().next()).or_else(|| X509::from_der(der).ok())
+        self.cached_chain(der).and_then(|chain| chain.into_iter().next()).or_else(|| X509::from_der(der).ok())
     }
 
-    fn remembered(&self, der: &[u8]) -> Option<Vec<X509>> {
+    fn cached_chain(&self, der: &[u8]) -> Option<Vec<X509>> {
         self.chains.lock().unwrap_or_else(PoisonError::into_inner).get(der).cloned()
     }
 
     /// Validates a certificate at time `at` and returns its holder's details. The untrusted `carried`
     /// certificates may help to build the chain.
-    pub fn judge(&self, certificate: &X509, carried: &[X509], at: i64) -> Result<Verified, Refusal> {
+    pub fn validate(&self, certificate: &X509, carried: &[X509], at: i64) -> Result<Verified, Refusal> {
         let chain = self.chain(certificate, carried)?;
         let encoded =
             chain.iter().map(|link| link.to_der().map_err(failure)).collect::<Result<Vec<_>, _>>()?;
@@ -143,13 +143,13 @@ impl Trust {
             if at < from {
                 return Err(Refusal::new(
                     Reason::NotYetValid,
-                    format!("{} is valid from {}", written(link.subject_name()), moment(from)),
+                    format!("{} is valid from {}", display_name(link.subject_name()), moment(from)),
                 ));
             }
             if at > to {
                 return Err(Refusal::new(
                     Reason::Expired,
-                    format!("{} ran out {}", written(link.subject_name()), moment(to)),
+                    format!("{} ran out {}", display_name(link.subject_name()), moment(to)),
                 ));
             }
         }
@@ -163,13 +163,13 @@ impl Trust {
         }
         let (mut unlisted, mut revoked_later) = (None, None);
         for (pair, facts) in chain.windows(2).zip(&facts) {
-            let lists: Vec<&List> = self.lists.iter().filter(|list| list.is_of(&pair[1])).collect();
+            let lists: Vec<&Crl> = self.lists.iter().filter(|list| list.is_of(&pair[1])).collect();
             let serial = facts.serial.to_bytes_be();
             match lists.iter().filter_map(|list| list.revoked.get(&serial).copied()).min() {
                 Some(when) if when <= at => {
                     return Err(Refusal::new(
                         Reason::Revoked,
-                        format!("{} was revoked {}", written(pair[0].subject_name()), moment(when)),
+                        format!("{} was revoked {}", display_name(pair[0].subject_name()), moment(when)),
                     ));
                 }
                 Some(when) => revoked_later = revoked_later.or(Some(when)),
@@ -178,7 +178,7 @@ impl Trust {
             if !lists.iter().any(|list| list.whole && list.until.is_none_or(|until| at <= until)) {
                 let what =
                     if lists.is_empty() { "no revocation list" } else { "only an outdated revocation list" };
-                unlisted = Some(format!("the signer has {what} of {}", written(pair[1].subject_name())));
+                unlisted = Some(format!("the signer has {what} of {}", display_name(pair[1].subject_name())));
             }
         }
         if let (Some(text), WithoutList::Refuse) = (&unlisted, self.without_list) {
@@ -187,13 +187,13 @@ impl Trust {
         let subject = certificate.subject_name();
         let part = |wanted: &str| parts(subject).find(|(name, _)| name == wanted).map(|(_, value)| value);
         Ok(Verified {
-            subject: written(subject),
+            subject: display_name(subject),
             name: part("SN")
                 .zip(part("GN"))
                 .map(|(surname, given)| format!("{surname} {given}"))
                 .or_else(|| part("CN"))
                 .unwrap_or_default(),
-            issuer: written(certificate.issuer_name()),
+            issuer: display_name(certificate.issuer_name()),
             serial: hex::encode(own.serial.to_bytes_be()),
             snils: part("SNILS"),
             ogrn: part("OGRN"),
@@ -208,13 +208,13 @@ impl Trust {
     /// Returns the chain from the certificate up to a trusted one.
     fn chain(&self, certificate: &X509, carried: &[X509]) -> Result<Vec<X509>, Refusal> {
         if !carried.is_empty() {
-            return self.built(certificate, carried);
+            return self.build_chain(certificate, carried);
         }
         let der = certificate.to_der().map_err(failure)?;
-        if let Some(chain) = self.remembered(&der) {
+        if let Some(chain) = self.cached_chain(&der) {
             return Ok(chain);
         }
-        let chain = self.built(certificate, &[])?;
+        let chain = self.build_chain(certificate, &[])?;
         let mut chains = self.chains.lock().unwrap_or_else(PoisonError::into_inner);
         if chains.len() >= CHAINS_MAX {
             chains.clear();
@@ -223,13 +223,13 @@ impl Trust {
         Ok(chain)
     }
 
-    fn built(&self, certificate: &X509, carried: &[X509]) -> Result<Vec<X509>, Refusal> {
+    fn build_chain(&self, certificate: &X509, carried: &[X509]) -> Result<Vec<X509>, Refusal> {
         let mut others = Stack::new().map_err(failure)?;
         carried.iter().try_for_each(|other| others.push(other.clone())).map_err(failure)?;
         let untrusted = |why: &dyn std::fmt::Display| {
             Refusal::new(
                 Reason::Untrusted,
-                format!("issued by {}: {why}", written(certificate.issuer_name())),
+                format!("issued by {}: {why}", display_name(certificate.issuer_name())),
             )
         };
         let found =
@@ -273,7 +273,7 @@ fn parts(name: &X509NameRef) -> impl Iterator<Item = (String, String)> {
 }
 
 /// Formats a distinguished name for display.
-pub fn written(name: &X509NameRef) -> String {
+pub fn display_name(name: &X509NameRef) -> String {
     parts(name).map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join(", ")
 }
 

@@ -87,22 +87,22 @@ impl Trial {
     }
 
     fn good(&self, line: &str) -> String {
-        let (good, said) = self.run(&mut Command::new(PROGRAM), line);
-        assert!(good, "{said}");
-        said
+        let (good, output) = self.run(&mut Command::new(PROGRAM), line);
+        assert!(good, "{output}");
+        output
     }
 
     fn bad(&self, line: &str) -> String {
-        let (good, said) = self.run(&mut Command::new(PROGRAM), line);
-        assert!(!good, "{said}");
-        said
+        let (good, output) = self.run(&mut Command::new(PROGRAM), line);
+        assert!(!good, "{output}");
+        output
     }
 
     fn openssl(&self, line: &str) {
         self.write("openssl.cnf", b"openssl_conf = a\n[a]\nengines = b\n[b]\ngost = c\n[c]\ndefault_algorithms = ALL\n[req]\ndistinguished_name = d\n[d]\n");
-        let (good, said) =
+        let (good, output) =
             self.run(Command::new("openssl").env("OPENSSL_CONF", self.path("openssl.cnf")), line);
-        assert!(good, "openssl {line}: {said}");
+        assert!(good, "openssl {line}: {output}");
     }
 
     /// Signs with `openssl cms` using these options and returns the signer's verification.
@@ -167,9 +167,9 @@ async fn the_conformance_test_finds_a_signer_that_agrees_to_everything() {
             });
         }
     });
-    let said = trial.bad("conform --socket yes.sock --trial .");
+    let output = trial.bad("conform --socket yes.sock --trial .");
     for rule in ["digests are", "a raw signature", "a revoked certificate", "content that is cut short"] {
-        assert!(said.contains(&format!("BROKEN  {rule}")), "{said}");
+        assert!(output.contains(&format!("BROKEN  {rule}")), "{output}");
     }
 }
 
@@ -369,8 +369,8 @@ fn what_is_wrong_with_a_setup_is_said() {
     let trial = Trial::new();
     let check = "--config signer.toml --check";
     assert!(trial.good(check).contains("warning: key `expired`: expired"));
-    let (good, said) = trial.run(Command::new(PROGRAM).env("OPENSSL_ENGINES", trial.folder.path()), check);
-    assert!(!good && said.contains("apt install libengine-gost-openssl"), "{said}");
+    let (good, output) = trial.run(Command::new(PROGRAM).env("OPENSSL_ENGINES", trial.folder.path()), check);
+    assert!(!good && output.contains("apt install libengine-gost-openssl"), "{output}");
     trial.set("certificate = \"system.pem\"", "certificate = \"smev.pem\"");
     assert!(trial.bad(check).contains("smev.pem is not the certificate of system.key"));
     std::fs::set_permissions(trial.path("esia.key"), std::fs::Permissions::from_mode(0o644)).unwrap();

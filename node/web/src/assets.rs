@@ -14,14 +14,14 @@ use crate::server::App;
 struct Asset {
     /// The file name including the content digest, e.g. `style-1f2e3d4c.css`.
     name: String,
-    kind: &'static str,
+    content_type: &'static str,
     text: &'static str,
 }
 
 impl Asset {
-    fn new(stem: &str, ending: &str, kind: &'static str, text: &'static str) -> Self {
+    fn new(stem: &str, extension: &str, content_type: &'static str, text: &'static str) -> Self {
         let digest = hex::encode(&Sha256::digest(text.as_bytes())[..4]);
-        Self { name: format!("{stem}-{digest}.{ending}"), kind, text }
+        Self { name: format!("{stem}-{digest}.{extension}"), content_type, text }
     }
 }
 
@@ -108,7 +108,7 @@ pub async fn serve(Path(name): Path<String>) -> Response {
     match all.into_iter().find(|asset| asset.name == name) {
         Some(asset) => {
             let headers = [
-                (header::CONTENT_TYPE, asset.kind),
+                (header::CONTENT_TYPE, asset.content_type),
                 (header::CACHE_CONTROL, "public, max-age=31536000, immutable"),
             ];
             (headers, asset.text).into_response()
@@ -120,7 +120,7 @@ pub async fn serve(Path(name): Path<String>) -> Response {
 /// Serves the service worker that fails a page over to another node, with the addresses of all nodes filled
 /// in. It is served from the root because a worker controls only URLs below its own path.
 pub async fn worker(State(app): State<Arc<App>>) -> Response {
-    let addresses = serde_json::to_string(app.settings.others()).expect("texts");
+    let addresses = serde_json::to_string(app.settings.failover_addresses()).expect("texts");
     let text = include_str!("../assets/worker.js").replace("[/* addresses */]", &addresses);
     let headers = [(header::CONTENT_TYPE, JAVASCRIPT), (header::CACHE_CONTROL, "no-cache")];
     (headers, text).into_response()

@@ -16,7 +16,7 @@ use okno_client::{CallError, Class};
 use std::collections::BTreeMap;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Trouble {
+pub struct PageError {
     pub l: Language,
     pub status: StatusCode,
     /// The stable reason code, as listed in docs/client-developer/reasons.md. It is empty if the page's own
@@ -30,9 +30,9 @@ pub struct Trouble {
 }
 
 /// The result of a screen handler: a response, or an error to display.
-pub type Shown<T = Response> = Result<T, Trouble>;
+pub type PageResult<T = Response> = Result<T, PageError>;
 
-impl Trouble {
+impl PageError {
     /// Creates an error for a check made by the page itself rather than by the cluster.
     pub fn new(l: Language, text: impl Into<String>) -> Self {
         Self {
@@ -47,7 +47,7 @@ impl Trouble {
 
     /// Adds a message to display beside the given form field.
     #[must_use]
-    pub fn at(mut self, field: &str, text: impl Into<String>) -> Self {
+    pub fn with_field(mut self, field: &str, text: impl Into<String>) -> Self {
         self.fields.insert(field.to_owned(), text.into());
         self
     }
@@ -91,19 +91,19 @@ impl Trouble {
     }
 
     /// Returns true if the call needs the cluster and the office is offline.
-    pub fn waits_for_line(&self) -> bool {
+    pub fn needs_link(&self) -> bool {
         self.is("LINE_NEEDED")
     }
 
     pub fn title(&self) -> &'static str {
-        match self.waits_for_line() {
+        match self.needs_link() {
             true => self.l.t("Нужна связь с центром", "This needs the line"),
             false => self.l.t("Не получилось", "That did not work"),
         }
     }
 }
 
-impl IntoResponse for Trouble {
+impl IntoResponse for PageError {
     fn into_response(self) -> Response {
         let l = self.l;
         let title = self.title();

@@ -6,7 +6,7 @@ use sha2::{Digest, Sha256};
 use uuid::{Builder, Uuid};
 
 /// Generates a request id for a form, which carries it in a hidden field named `request`.
-pub fn fresh() -> String {
+pub fn new_id() -> String {
     okno_client::new_request_id().to_string()
 }
 
@@ -56,7 +56,7 @@ mod tests {
 
     #[test]
     fn calls_of_a_form_have_ids_of_their_own_and_always_the_same() {
-        let form = fresh();
+        let form = new_id();
         let id = |n| meta(&form, n).expect("an id").request_id;
         assert_eq!(id(0), form);
         assert_eq!(id(1), id(1));

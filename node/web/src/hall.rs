@@ -5,7 +5,7 @@
 //! The task borrows the session of any officer who has a page open, and switches to another when that officer
 //! leaves.
 
-use crate::{office::Line, screens::lists::every, server::Settings};
+use crate::{office::LinkWatch, screens::lists::every, server::Settings};
 use okno_client::{Call, CallError, Client, v1};
 use std::{
     collections::{BTreeMap, HashMap},
@@ -21,15 +21,15 @@ use tokio::{
 };
 
 /// Debounce delay: queue changes within this interval cause a single re-read.
-const READ_AFTER: Duration = Duration::from_millis(150);
+const READ_DEBOUNCE: Duration = Duration::from_millis(150);
 /// The delay before the queue watch is reopened.
-const AGAIN_AFTER: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// How often a node polls the status of the office server.
-const MACHINE_EVERY: Duration = Duration::from_secs(10);
+const SERVER_POLL_INTERVAL: Duration = Duration::from_secs(10);
 
 /// A snapshot of an office's queue.
 #[derive(Debug)]
-pub struct Picture {
+pub struct QueueSnapshot {
     pub desks: Vec<v1::Desk>,
     pub windows: Vec<v1::Window>,
     pub waiting: Vec<v1::Ticket>,
@@ -38,13 +38,13 @@ pub struct Picture {
 #[derive(Default)]
 struct Hall {
     readers: Mutex<BTreeMap<u64, Client>>,
-    picture: watch::Sender<Option<Arc<Picture>>>,
+    snapshot: watch::Sender<Option<Arc<QueueSnapshot>>>,
     /// Wakes the watch task when a page has closed, or has done something that may not produce a queue event.
-    wanted: Notify,
+    refresh: Notify,
     /// The status of the office server as last polled by this node, or `None` if the office has no server.
-    machines: watch::Sender<Option<v1::OfficeMachines>>,
+    servers: watch::Sender<Option<v1::OfficeMachines>>,
     /// Requests an immediate poll of the office server's status, because someone may have closed a task.
-    machines_wanted: Notify,
+    refresh_servers: Notify,
 }
 
 /// The shared queue state of each office that has pages open on this server, by office code.
@@ -52,28 +52,27 @@ struct Hall {
 pub struct Halls(Arc<Mutex<HashMap<String, Arc<Hall>>>>);
 
 /// One page's subscription to its office's queue state. Dropping it unsubscribes.
-pub struct Seat {
+pub struct Subscription {
     hall: Arc<Hall>,
     number: u64,
-    pub picture: watch::Receiver<Option<Arc<Picture>>>,
-    pub machines: watch::Receiver<Option<v1::OfficeMachines>>,
+    pub snapshot: watch::Receiver<Option<Arc<QueueSnapshot>>>,
+    pub servers: watch::Receiver<Option<v1::OfficeMachines>>,
 }
 
-impl Seat {
+impl Subscription {
     /// Requests a re-read of the queue for all pages of the office.
     pub fn refresh(&self) {
-        if self.machines.borrow().as_ref().is_some_and(|one| one.tasks_open > 0 || one.alone_since.is_some())
-        {
-            self.hall.machines_wanted.notify_one();
+        if self.servers.borrow().as_ref().is_some_and(|one| one.tasks_open > 0 || one.alone_since.is_some()) {
+            self.hall.refresh_servers.notify_one();
         }
-        self.hall.wanted.notify_one();
+        self.hall.refresh.notify_one();
     }
 }
 
-impl Drop for Seat {
+impl Drop for Subscription {
     fn drop(&mut self) {
         self.hall.readers().remove(&self.number);
-        self.hall.wanted.notify_one();
+        self.hall.refresh.notify_one();
     }
 }
 
@@ -86,7 +85,7 @@ impl Hall {
 impl Halls {
     /// Subscribes to an office's queue state, starting the watch task if needed. `client` must act for an
     /// officer of that office, because the task may read with it.
-    pub fn enter(&self, office: &str, client: Client, settings: &Settings) -> Seat {
+    pub fn subscribe(&self, office: &str, client: Client, settings: &Settings) -> Subscription {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let mut halls = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -97,13 +96,13 @@ impl Halls {
             halls.insert(office.to_owned(), hall.clone());
             tokio::spawn(follow(self.clone(), office.to_owned(), hall.clone(), settings.clone()));
         }
-        Seat { picture: hall.picture.subscribe(), machines: hall.machines.subscribe(), hall, number }
+        Subscription { snapshot: hall.snapshot.subscribe(), servers: hall.servers.subscribe(), hall, number }
     }
 
     /// Returns the last polled status of an office's server, or `None` if the office has no server or no page
     /// open here.
-    pub fn machines(&self, office: &str) -> Option<v1::OfficeMachines> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(office)?.machines.borrow().clone()
+    pub fn servers(&self, office: &str) -> Option<v1::OfficeMachines> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(office)?.servers.borrow().clone()
     }
 
     /// Removes a hall if it has no subscribers. Returns false if it still has some.
@@ -122,7 +121,7 @@ impl Halls {
 /// that fails, because it has ended or its officer has moved to another office, is skipped until all others
 /// have been tried. Its page unsubscribes by itself.
 async fn follow(halls: Halls, office: String, hall: Arc<Hall>, settings: Settings) {
-    let mut line = Line::of(&settings);
+    let mut link = LinkWatch::of(&settings);
     let mut after = 0;
     while !halls.close(&office, &hall) {
         let next = {
@@ -135,28 +134,28 @@ async fn follow(halls: Halls, office: String, hall: Arc<Hall>, settings: Setting
             if let Err(error) = read(&halls, &office, &hall, &reader).await {
                 tracing::debug!(office, reason = error.reason(), "an office's queue is read anew");
             }
-            tokio::time::sleep(AGAIN_AFTER).await;
+            tokio::time::sleep(RETRY_DELAY).await;
         };
         tokio::select! {
             () = turn => after = number + 1,
-            () = line.switched() => {}
+            () = link.switched() => {}
             // An office server reports its status to its pages directly, so only nodes poll.
-            () = look_at_machine(&office, &hall, &reader), if settings.office.is_none() => {}
+            () = poll_office_server(&office, &hall, &reader), if settings.office.is_none() => {}
         }
     }
 }
 
 /// Polls the office server's status forever. Errors are ignored, because a node of the previous release does
 /// not support the call and the hall works without it.
-async fn look_at_machine(office: &str, hall: &Hall, reader: &Reader) {
+async fn poll_office_server(office: &str, hall: &Hall, reader: &Reader) {
     loop {
         let request = v1::ListOfficeMachinesRequest { read: None, office: office.to_owned() };
         if let Ok(found) = reader.call(request).await {
             let found = found.offices.into_iter().next();
-            hall.machines.send_if_modified(|known| std::mem::replace(known, found) != *known);
+            hall.servers.send_if_modified(|known| std::mem::replace(known, found) != *known);
         }
         // Poll again on either a notification or the timeout.
-        let _ = tokio::time::timeout(MACHINE_EVERY, hall.machines_wanted.notified()).await;
+        let _ = tokio::time::timeout(SERVER_POLL_INTERVAL, hall.refresh_servers.notified()).await;
     }
 }
 
@@ -171,11 +170,11 @@ async fn read(halls: &Halls, office: &str, hall: &Hall, reader: &Reader) -> Resu
         tokio::select! {
             change = changes.message() => match change {
                 Ok(Some(change)) if change.event.is_none() => {}
-                Ok(Some(_)) => due = due.or(Some(Instant::now() + READ_AFTER)),
+                Ok(Some(_)) => due = due.or(Some(Instant::now() + READ_DEBOUNCE)),
                 Ok(None) => return Ok(()),
                 Err(status) => return Err(okno_client::read_error(&status)),
             },
-            () = hall.wanted.notified() => {
+            () = hall.refresh.notified() => {
                 if halls.close(office, hall) {
                     return Ok(());
                 }
@@ -183,7 +182,7 @@ async fn read(halls: &Halls, office: &str, hall: &Hall, reader: &Reader) -> Resu
             }
             () = sleep_until(due.unwrap_or_else(Instant::now)), if due.is_some() => {
                 due = None;
-                hall.picture.send_replace(Some(Arc::new(reader.picture(office).await?)));
+                hall.snapshot.send_replace(Some(Arc::new(reader.snapshot(office).await?)));
             }
         }
     }
@@ -196,7 +195,7 @@ impl Reader {
         Ok(self.0.call(request).await?.response)
     }
 
-    async fn picture(&self, office: &str) -> Result<Picture, CallError> {
+    async fn snapshot(&self, office: &str) -> Result<QueueSnapshot, CallError> {
         let office = || office.to_owned();
         let waiting = async {
             let states = || vec![v1::TicketState::Waiting.into()];
@@ -211,6 +210,6 @@ impl Reader {
             self.call(v1::ListWindowsRequest { office: office(), ..Default::default() }),
             waiting,
         )?;
-        Ok(Picture { desks: desks.desks, windows: windows.windows, waiting })
+        Ok(QueueSnapshot { desks: desks.desks, windows: windows.windows, waiting })
     }
 }

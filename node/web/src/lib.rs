@@ -34,6 +34,6 @@ mod tls;
 mod ui;
 mod visit;
 
-pub use office::OfficeNews;
+pub use office::OfficeStatus;
 pub use server::{Remote, Settings, listen, serve};
 pub use tls::TlsFiles;

@@ -10,11 +10,11 @@
 //! someone works there again: the script reconnects when its window gains focus.
 
 use crate::{
-    hall::{Picture, Seat},
-    office::Line,
-    screens::{desk, office::banner::Notice},
+    hall::{QueueSnapshot, Subscription},
+    office::LinkWatch,
+    screens::{desk, office::banner::LinkBanner},
     ui::labels::notices,
-    visit::{Instead, Signed},
+    visit::{AuthRejection, SignedIn},
 };
 use axum::{
     Extension,
@@ -37,16 +37,16 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Streaming;
 
 /// How often the browser is pinged: a third of the shortest lease that the settings recommend.
-const PING_EVERY: Duration = Duration::from_secs(4);
+const PING_INTERVAL: Duration = Duration::from_secs(4);
 /// The connection is closed if the browser has answered no ping for this long.
-const SILENCE_MAX: Duration = Duration::from_secs(14);
+const PONG_TIMEOUT: Duration = Duration::from_secs(14);
 /// Debounce delay: changes within this interval are rendered once.
-const DRAW_AFTER: Duration = Duration::from_millis(150);
+const RENDER_DEBOUNCE: Duration = Duration::from_millis(150);
 /// The delay before a stream to the cluster is reopened.
-const AGAIN_AFTER: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The delay before reopening a stream that an offline office server cannot serve. The stream is reopened
 /// immediately when the link returns.
-const ALONE_AGAIN_AFTER: Duration = Duration::from_secs(10);
+const OFFLINE_RETRY_DELAY: Duration = Duration::from_secs(10);
 
 /// The shutdown signal, which becomes true when the server stops.
 #[derive(Clone)]
@@ -60,28 +60,28 @@ impl Stop {
 }
 
 pub async fn serve(
-    signed: Result<Signed, Instead>,
+    signed: Result<SignedIn, AuthRejection>,
     Extension(stop): Extension<Stop>,
     upgrade: WebSocketUpgrade,
 ) -> Response {
-    small(upgrade).on_upgrade(move |mut socket| async move {
+    with_small_buffers(upgrade).on_upgrade(move |mut socket| async move {
         let signed = match signed {
             Ok(signed) => signed,
             // Make the page prompt for the password instead of reconnecting forever.
-            Err(Instead::Page(_)) => {
+            Err(AuthRejection::Redirect(_)) => {
                 let _ = socket.send(Message::Text("{\"over\":true}".into())).await;
                 return;
             }
-            Err(Instead::Trouble(_) | Instead::Later(_)) => return,
+            Err(AuthRejection::Error(_) | AuthRejection::Retry(_)) => return,
         };
         let (down, up) = socket.split();
-        Page { signed, down, shown: BTreeMap::new(), was_alone: false }.run(up, stop).await;
+        Page { signed, down, sent_parts: BTreeMap::new(), was_offline: false }.run(up, stop).await;
     })
 }
 
 /// Limits a WebSocket's buffers and messages to 4 KiB. Browsers send only a few bytes, and a thousand pages
 /// may be connected.
-pub fn small(upgrade: WebSocketUpgrade) -> WebSocketUpgrade {
+pub fn with_small_buffers(upgrade: WebSocketUpgrade) -> WebSocketUpgrade {
     const BYTES: usize = 4 * 1024;
     upgrade.read_buffer_size(BYTES).write_buffer_size(BYTES).max_message_size(BYTES).max_frame_size(BYTES)
 }
@@ -90,34 +90,34 @@ pub fn small(upgrade: WebSocketUpgrade) -> WebSocketUpgrade {
 struct Notices {
     stream: Option<Streaming<v1::WatchNoticesResponse>>,
     /// The time of the next attempt to open the stream.
-    again: Instant,
+    retry_at: Instant,
 }
 
 impl Notices {
     fn new() -> Self {
-        Self { stream: None, again: Instant::now() }
+        Self { stream: None, retry_at: Instant::now() }
     }
 
     /// Waits for the next message. Returns `None` if the stream was lost or it is time to open it.
     async fn next(&mut self) -> Option<v1::WatchNoticesResponse> {
         let Some(stream) = &mut self.stream else {
-            sleep_until(self.again).await;
+            sleep_until(self.retry_at).await;
             return None;
         };
         match stream.message().await {
             Ok(Some(message)) => Some(message),
             _ => {
                 self.stream = None;
-                self.again = Instant::now() + AGAIN_AFTER;
+                self.retry_at = Instant::now() + RETRY_DELAY;
                 None
             }
         }
     }
 
     fn opened(&mut self, stream: Result<Streaming<v1::WatchNoticesResponse>, okno_client::CallError>) {
-        let alone = stream.as_ref().is_err_and(|error| error.reason() == "LINE_NEEDED");
+        let offline = stream.as_ref().is_err_and(|error| error.reason() == "LINE_NEEDED");
         self.stream = stream.ok();
-        self.again = Instant::now() + if alone { ALONE_AGAIN_AFTER } else { AGAIN_AFTER };
+        self.retry_at = Instant::now() + if offline { OFFLINE_RETRY_DELAY } else { RETRY_DELAY };
     }
 }
 
@@ -129,7 +129,7 @@ struct Lease {
 }
 
 impl Lease {
-    async fn attach(signed: &Signed) -> Option<Self> {
+    async fn attach(signed: &SignedIn) -> Option<Self> {
         let station = signed.workstation.as_ref()?;
         let office = station.offices.first().cloned().unwrap_or_default();
         let hello =
@@ -151,43 +151,45 @@ impl Lease {
 }
 
 /// The state of the workstation's lease after an event on its stream.
-enum Held {
-    Kept,
+enum LeaseState {
+    Renewed,
     /// The node or the connection to it failed, so the page must attach again.
     Lost,
     /// Another page of this workstation has taken the lease over.
-    Elsewhere,
+    TakenOver,
 }
 
-async fn held(lease: &mut Option<Lease>, again: Instant) -> Held {
+async fn next_lease_state(lease: &mut Option<Lease>, retry_at: Instant) -> LeaseState {
     let Some(lease) = lease else {
-        sleep_until(again).await;
-        return Held::Lost;
+        sleep_until(retry_at).await;
+        return LeaseState::Lost;
     };
     match lease.down.message().await {
-        Ok(Some(v1::AttachResponse { message: Some(Down::Lease(_) | Down::Notice(_)) })) => Held::Kept,
-        Err(status) if read_error(&status).reason() == "LEASE_LOST" => Held::Elsewhere,
-        _ => Held::Lost,
+        Ok(Some(v1::AttachResponse { message: Some(Down::Lease(_) | Down::Notice(_)) })) => {
+            LeaseState::Renewed
+        }
+        Err(status) if read_error(&status).reason() == "LEASE_LOST" => LeaseState::TakenOver,
+        _ => LeaseState::Lost,
     }
 }
 
 struct Page {
-    signed: Signed,
+    signed: SignedIn,
     down: SplitSink<WebSocket, Message>,
     /// The HTML last sent for each part of the page, by element id. Only changed parts are sent again.
-    shown: BTreeMap<&'static str, String>,
+    sent_parts: BTreeMap<&'static str, String>,
     /// True once the page has announced that the office is offline, so that it also announces the
     /// reconnection.
-    was_alone: bool,
+    was_offline: bool,
 }
 
 /// Waits until the office's queue snapshot or server status changes. Never returns for a page without an
 /// office.
-async fn changed(seat: &mut Option<Seat>) {
-    if let Some(seat) = seat {
+async fn changed(subscription: &mut Option<Subscription>) {
+    if let Some(subscription) = subscription {
         tokio::select! {
-            Ok(()) = seat.picture.changed() => return,
-            Ok(()) = seat.machines.changed() => return,
+            Ok(()) = subscription.snapshot.changed() => return,
+            Ok(()) = subscription.servers.changed() => return,
             else => {}
         }
     }
@@ -197,18 +199,19 @@ async fn changed(seat: &mut Option<Seat>) {
 impl Page {
     async fn run(mut self, mut up: futures::stream::SplitStream<WebSocket>, mut stop: Stop) {
         let app = self.signed.visit.app.clone();
-        let mut line = Line::of(&app.settings);
+        let mut link = LinkWatch::of(&app.settings);
         let officer = ["officer", "head"].contains(&self.signed.me.role.as_str());
         let office = self.signed.office().ok().filter(|_| officer).cloned();
-        let enter =
-            |office: &v1::Office| app.halls.enter(&office.code, self.signed.client.clone(), &app.settings);
-        let mut seat = office.as_ref().map(enter);
+        let enter = |office: &v1::Office| {
+            app.halls.subscribe(&office.code, self.signed.client.clone(), &app.settings)
+        };
+        let mut subscription = office.as_ref().map(enter);
         let mut notices = Notices::new();
-        let mut standing: Vec<v1::Notice> = Vec::new();
+        let mut active: Vec<v1::Notice> = Vec::new();
         let mut lease = None;
         let mut attach_at = self.signed.workstation.is_some().then(Instant::now);
-        let mut ping = tokio::time::interval(PING_EVERY);
-        let mut heard = Instant::now();
+        let mut ping = tokio::time::interval(PING_INTERVAL);
+        let mut last_pong = Instant::now();
         // Render immediately, and then on every change.
         let mut draw = Some(Instant::now());
         loop {
@@ -219,110 +222,111 @@ impl Page {
                 }
                 message = up.next() => match message {
                     Some(Ok(Message::Pong(_))) => {
-                        heard = Instant::now();
+                        last_pong = Instant::now();
                         if let Some(lease) = &mut lease { Lease::beat(lease) }
                     }
                     Some(Ok(Message::Close(_)) | Err(_)) | None => return,
                     // The page reports an action. It may not produce a queue event (opening a window does
                     // not), so re-read the queue.
                     Some(Ok(Message::Text(_))) => {
-                        if let Some(seat) = &seat { seat.refresh() }
-                        if !self.say("{}").await { return }
+                        if let Some(subscription) = &subscription { subscription.refresh() }
+                        if !self.send_text("{}").await { return }
                     }
                     Some(Ok(_)) => {}
                 },
                 _ = ping.tick() => {
                     // The script cannot see pings, so also send a text message by which it can detect a dead
                     // connection.
-                    let sent = self.down.send(Message::Ping(Vec::new().into())).await.is_ok() && self.say("{}").await;
-                    if !sent || heard.elapsed() > SILENCE_MAX {
+                    let sent = self.down.send(Message::Ping(Vec::new().into())).await.is_ok() && self.send_text("{}").await;
+                    if !sent || last_pong.elapsed() > PONG_TIMEOUT {
                         return;
                     }
                 }
-                () = changed(&mut seat) => draw = Some(Instant::now()),
-                switched = line.changed() => {
+                () = changed(&mut subscription) => draw = Some(Instant::now()),
+                switched = link.changed() => {
                     if switched {
                         (notices, lease, attach_at) = (Notices::new(), None, attach_at.map(|_| Instant::now()));
-                        standing.clear();
+                        active.clear();
                         // Render first, because reopening the streams may take a while.
-                        if !self.draw(None, &standing).await { return }
+                        if !self.draw(None, &active).await { return }
                     }
-                    draw = draw.or(Some(Instant::now() + DRAW_AFTER));
+                    draw = draw.or(Some(Instant::now() + RENDER_DEBOUNCE));
                 }
                 told = notices.next() => {
                     match told.map(|told| told.update) {
                         // A notice may have ended. Reopen the stream to get those that are still active.
                         Some(Some(Update::Notice(notice))) if notice.severity() == v1::Severity::Info => {
-                            if standing.is_empty() { continue }
+                            if active.is_empty() { continue }
                             notices = Notices::new();
                         }
-                        Some(Some(Update::Notice(notice))) => standing.push(notice),
+                        Some(Some(Update::Notice(notice))) => active.push(notice),
                         Some(_) => continue,
                         None => {
                             // A new stream starts with the currently active notices.
-                            standing.clear();
+                            active.clear();
                             let opened = self.signed.client.watch_notices(None).await;
                             if opened.as_ref().is_err_and(|error| error.reason() == "SESSION_OVER") {
-                                self.say("{\"over\":true}").await;
+                                self.send_text("{\"over\":true}").await;
                                 return;
                             }
                             notices.opened(opened);
                         }
                     }
-                    draw = draw.or(Some(Instant::now() + DRAW_AFTER));
+                    draw = draw.or(Some(Instant::now() + RENDER_DEBOUNCE));
                 }
-                state = held(&mut lease, attach_at.unwrap_or_else(Instant::now)), if attach_at.is_some() => match state {
+                state = next_lease_state(&mut lease, attach_at.unwrap_or_else(Instant::now)), if attach_at.is_some() => match state {
                     // An officer's return to the window produces no queue event, but the queue learns of it
                     // within moments. Re-read it during the first heartbeats.
-                    Held::Kept if lease.as_ref().is_some_and(|lease| lease.sequence < 2) => {
-                        if let Some(seat) = &seat { seat.refresh() }
+                    LeaseState::Renewed if lease.as_ref().is_some_and(|lease| lease.sequence < 2) => {
+                        if let Some(subscription) = &subscription { subscription.refresh() }
                     }
-                    Held::Kept => {}
-                    Held::Elsewhere => {
+                    LeaseState::Renewed => {}
+                    LeaseState::TakenOver => {
                         (lease, attach_at) = (None, None);
-                        if !self.say("{\"elsewhere\":true}").await { return }
+                        if !self.send_text("{\"elsewhere\":true}").await { return }
                     }
-                    Held::Lost => {
+                    LeaseState::Lost => {
                         lease = Lease::attach(&self.signed).await;
-                        attach_at = Some(Instant::now() + AGAIN_AFTER);
+                        attach_at = Some(Instant::now() + RETRY_DELAY);
                     }
                 },
                 () = sleep_until(draw.unwrap_or_else(Instant::now)), if draw.is_some() => {
                     draw = None;
-                    let picture = seat.as_mut().and_then(|seat| seat.picture.borrow_and_update().clone());
+                    let picture = subscription.as_mut().and_then(|subscription| subscription.snapshot.borrow_and_update().clone());
                     let strip = office.as_ref().zip(picture.as_deref());
-                    if !self.draw(strip, &standing).await { return }
+                    if !self.draw(strip, &active).await { return }
                 }
             }
         }
     }
 
     /// Sends the changed parts of the page. Returns false if the browser has disconnected.
-    async fn draw(&mut self, queue: Option<(&v1::Office, &Picture)>, standing: &[v1::Notice]) -> bool {
-        let (l, line) = (self.signed.l, Notice::of(&self.signed));
-        self.was_alone |= !line.said.is_empty();
+    async fn draw(&mut self, queue: Option<(&v1::Office, &QueueSnapshot)>, active: &[v1::Notice]) -> bool {
+        let (l, link) = (self.signed.l, LinkBanner::of(&self.signed));
+        self.was_offline |= !link.announcement.is_empty();
         let back = l.t("Связь с центром восстановлена", "The line is back");
-        let said = if self.was_alone && line.said.is_empty() { back } else { line.said };
+        let announcement =
+            if self.was_offline && link.announcement.is_empty() { back } else { link.announcement };
         let mut fresh = vec![
-            ("notices", notices(l, standing).into_string()),
-            ("task-count", line.count().into_string()),
-            ("line", line.shown.into_string()),
-            ("line-said", maud::html! { (said) }.into_string()),
+            ("notices", notices(l, active).into_string()),
+            ("task-count", link.count().into_string()),
+            ("line", link.markup.into_string()),
+            ("line-said", maud::html! { (announcement) }.into_string()),
         ];
-        if let Some((office, picture)) = queue {
-            fresh.push(("strip", desk::strip(&self.signed, office, picture).into_string()));
+        if let Some((office, snapshot)) = queue {
+            fresh.push(("strip", desk::strip(&self.signed, office, snapshot).into_string()));
         }
-        fresh.retain(|(place, html)| self.shown.get(place) != Some(html));
+        fresh.retain(|(place, html)| self.sent_parts.get(place) != Some(html));
         if fresh.is_empty() {
             return true;
         }
         let parts: BTreeMap<&str, &str> = fresh.iter().map(|(place, html)| (*place, html.as_str())).collect();
         let text = serde_json::json!({ "parts": parts }).to_string();
-        self.shown.extend(fresh);
-        self.say(&text).await
+        self.sent_parts.extend(fresh);
+        self.send_text(&text).await
     }
 
-    async fn say(&mut self, text: &str) -> bool {
+    async fn send_text(&mut self, text: &str) -> bool {
         self.down.send(Message::Text(text.into())).await.is_ok()
     }
 }

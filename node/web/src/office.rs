@@ -7,18 +7,18 @@ use tokio::sync::watch;
 /// The status of an office server and its link to the cluster. Pages show only the latest value, so it may be
 /// sent on every change.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct OfficeNews {
+pub struct OfficeStatus {
     /// The office's code.
     pub office: String,
     /// The time at which the server went offline, by the office's clock. `None` while calls go to the
     /// cluster.
-    pub alone_since: Option<SystemTime>,
+    pub offline_since: Option<SystemTime>,
     /// The time at which this status was sent, by the office's clock.
     pub now: Option<SystemTime>,
     /// True if the cluster is reachable.
-    pub line_up: bool,
+    pub link_up: bool,
     /// The number of case and queue actions not yet synced to the cluster.
-    pub things: u64,
+    pub pending_actions: u64,
     /// The number of files not yet uploaded to the cluster.
     pub files: u64,
     /// The number of reserved case numbers still available.
@@ -29,33 +29,33 @@ pub struct OfficeNews {
     pub fenced: bool,
     /// True if the server has been offline for longer than allowed. It then serves nothing until the link
     /// returns.
-    pub too_long: bool,
+    pub offline_too_long: bool,
 }
 
 /// Watches the office server's status for switches between online and offline operation. On a node it never
 /// reports anything.
 #[derive(Clone)]
-pub struct Line {
-    news: Option<watch::Receiver<OfficeNews>>,
+pub struct LinkWatch {
+    status: Option<watch::Receiver<OfficeStatus>>,
     /// The start of the offline period as of the last check, used to detect a switch.
-    alone_since: Option<SystemTime>,
+    offline_since: Option<SystemTime>,
 }
 
-impl Line {
+impl LinkWatch {
     pub fn of(settings: &Settings) -> Self {
-        let news = settings.office.clone();
-        Self { alone_since: news.as_ref().and_then(|news| news.borrow().alone_since), news }
+        let status = settings.office.clone();
+        Self { offline_since: status.as_ref().and_then(|status| status.borrow().offline_since), status }
     }
 
     /// Waits for a status update, which never comes on a node. Returns true if calls have switched between
     /// the cluster and the office's replica. The two do not share sequences, tokens or leases, so the caller
     /// must then restart all its streams.
     pub async fn changed(&mut self) -> bool {
-        if let Some(news) = &mut self.news
-            && news.changed().await.is_ok()
+        if let Some(status) = &mut self.status
+            && status.changed().await.is_ok()
         {
-            let now = news.borrow_and_update().alone_since;
-            return std::mem::replace(&mut self.alone_since, now) != now;
+            let now = status.borrow_and_update().offline_since;
+            return std::mem::replace(&mut self.offline_since, now) != now;
         }
         std::future::pending().await
     }
@@ -68,19 +68,19 @@ impl Line {
 
 impl Settings {
     /// Returns the office server's current status, or `None` if a node serves these pages.
-    pub(crate) fn news(&self) -> Option<OfficeNews> {
-        self.office.as_ref().map(|news| news.borrow().clone())
+    pub(crate) fn status(&self) -> Option<OfficeStatus> {
+        self.office.as_ref().map(|status| status.borrow().clone())
     }
 
     /// Returns the time at which the office server went offline, in milliseconds since the Unix epoch. `None`
     /// if it is online, or on a node.
-    pub(crate) fn alone_ms(&self) -> Option<i64> {
-        self.office.as_ref()?.borrow().alone_since.map(millis)
+    pub(crate) fn offline_since_ms(&self) -> Option<i64> {
+        self.office.as_ref()?.borrow().offline_since.map(millis)
     }
 
     /// Returns the addresses that a page may fail over to. An office server has none, because the cluster
     /// does not know what the office did offline.
-    pub(crate) fn others(&self) -> &[String] {
+    pub(crate) fn failover_addresses(&self) -> &[String] {
         if self.office.is_some() { &[] } else { &self.addresses }
     }
 }
@@ -97,16 +97,16 @@ mod tests {
 
     #[tokio::test]
     async fn only_another_side_is_a_switch() {
-        let (tell, news) = watch::channel(OfficeNews::default());
+        let (sender, status) = watch::channel(OfficeStatus::default());
         let addresses = vec!["https://n1.mfc.example".to_owned()];
-        let settings = Settings { office: Some(news), addresses, ..Settings::default() };
-        assert!(settings.others().is_empty());
-        let mut line = Line::of(&settings);
-        tell.send_modify(|news| news.things = 1);
-        assert!(line.switched().now_or_never().is_none());
+        let settings = Settings { office: Some(status), addresses, ..Settings::default() };
+        assert!(settings.failover_addresses().is_empty());
+        let mut link = LinkWatch::of(&settings);
+        sender.send_modify(|status| status.pending_actions = 1);
+        assert!(link.switched().now_or_never().is_none());
         for since in [Some(SystemTime::UNIX_EPOCH), Some(SystemTime::now()), None] {
-            tell.send_modify(|news| news.alone_since = since);
-            assert!(line.changed().await);
+            sender.send_modify(|status| status.offline_since = since);
+            assert!(link.changed().await);
         }
     }
 }

@@ -3,7 +3,7 @@
 //! A request passes through these layers in order: client address behind a proxy → compression → security
 //! headers → CORS for the pages of other nodes → origin check for state-changing requests → the screen.
 
-use crate::{assets, hall::Halls, live, office::OfficeNews, screens, tls::TlsFiles};
+use crate::{assets, hall::Halls, live, office::OfficeStatus, screens, tls::TlsFiles};
 use axum::{
     Router,
     body::Body,
@@ -38,18 +38,18 @@ use tower_http::{
 /// The maximum size of a form body. The largest form is a reception draft with its documents.
 const FORM_BYTES_MAX: usize = 256 * 1024;
 /// The time limit for a TLS handshake.
-const HANDSHAKE_WITHIN: Duration = Duration::from_secs(10);
+const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of open connections. Further ones are closed immediately. A browser opens up to six.
 const CONNECTIONS_MAX: usize = 8_192;
 /// The idle time after which TCP keepalive probes start, to detect browsers that vanished without closing the
 /// connection.
-const SILENT_FOR: Duration = Duration::from_secs(60);
+const KEEPALIVE_IDLE: Duration = Duration::from_secs(60);
 /// The maximum number of concurrent TLS handshakes.
 const HANDSHAKES_MAX: usize = 64;
 /// The request header that marks requests from the script and the service worker. They cannot observe
 /// redirects, so a redirect is returned to them as a 200 response with the target in the `okno-location`
 /// header.
-pub const QUIET: HeaderName = HeaderName::from_static("okno-quiet");
+pub const SCRIPT_HEADER: HeaderName = HeaderName::from_static("okno-quiet");
 pub const LOCATION: HeaderName = HeaderName::from_static("okno-location");
 const FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 
@@ -68,7 +68,7 @@ pub struct Settings {
     pub esia: bool,
     /// The office server's status, if an office server serves the pages. They then display it and never fail
     /// over, regardless of `addresses`.
-    pub office: Option<watch::Receiver<OfficeNews>>,
+    pub office: Option<watch::Receiver<OfficeStatus>>,
 }
 
 /// The state shared by all requests.
@@ -89,7 +89,7 @@ pub async fn serve(
     stop: impl Future<Output = ()> + Send + 'static,
 ) -> io::Result<()> {
     let tls = settings.tls.clone();
-    let policy = policy(settings.others());
+    let policy = policy(settings.failover_addresses());
     let app = Arc::new(App { settings, client, halls: Halls::default(), policy });
     let (stopping, stopped) = tokio::sync::watch::channel(false);
     let live = live::Stop(stopped);
@@ -130,12 +130,12 @@ pub fn listen(
 
 fn router(app: Arc<App>, live: live::Stop) -> Router {
     let addresses: Vec<HeaderValue> =
-        app.settings.others().iter().filter_map(|own| own.parse().ok()).collect();
-    let others = CorsLayer::new()
+        app.settings.failover_addresses().iter().filter_map(|own| own.parse().ok()).collect();
+    let cors = CorsLayer::new()
         .allow_origin(AllowOrigin::list(addresses))
         .allow_credentials(true)
         .allow_methods([Method::GET, Method::POST])
-        .allow_headers([header::CONTENT_TYPE, QUIET])
+        .allow_headers([header::CONTENT_TYPE, SCRIPT_HEADER])
         // These headers must survive when the service worker fetches a page from another node.
         .expose_headers([
             LOCATION,
@@ -146,19 +146,24 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         ])
         .max_age(Duration::from_secs(3_600));
     Router::new()
-        .merge(screens::routes().layer(middleware::from_fn_with_state(app.clone(), screens::office::instead)))
+        .merge(
+            screens::routes()
+                .layer(middleware::from_fn_with_state(app.clone(), screens::office::offline_fallback)),
+        )
         .route("/live", get(live::serve))
         .route("/assets/{name}", get(assets::serve))
         .route("/worker.js", get(assets::worker))
         .route(
             "/nodes",
-            get(|State(app): State<Arc<App>>| async move { axum::Json(app.settings.others().to_vec()) }),
+            get(|State(app): State<Arc<App>>| async move {
+                axum::Json(app.settings.failover_addresses().to_vec())
+            }),
         )
-        .fallback(screens::lost)
+        .fallback(screens::not_found)
         .layer(axum::Extension(live))
         .layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
-        .layer(middleware::from_fn_with_state(app.clone(), own_pages_only))
-        .layer(others)
+        .layer(middleware::from_fn_with_state(app.clone(), check_origin))
+        .layer(cors)
         .layer(middleware::from_fn_with_state(app.clone(), headers))
         .layer(CompressionLayer::new())
         .layer(middleware::from_fn_with_state(app.clone(), behind_proxies))
@@ -212,9 +217,9 @@ fn policy(addresses: &[String]) -> HeaderValue {
 }
 
 async fn headers(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
-    let quiet = request.headers().contains_key(QUIET);
+    let from_script = request.headers().contains_key(SCRIPT_HEADER);
     let mut response = next.run(request).await;
-    if quiet
+    if from_script
         && response.status().is_redirection()
         && let Some(place) = response.headers_mut().remove(header::LOCATION)
     {
@@ -238,17 +243,17 @@ async fn headers(State(app): State<Arc<App>>, request: Request, next: Next) -> R
 /// Middleware that prevents cross-site request forgery: state-changing requests and WebSocket upgrades must
 /// come from one of our own pages. It checks the `Origin` header, which browsers set and a foreign page
 /// cannot forge.
-async fn own_pages_only(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
+async fn check_origin(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
     let safe = matches!(*request.method(), Method::GET | Method::HEAD | Method::OPTIONS);
     let socket = request.headers().contains_key(header::UPGRADE);
-    if (safe && !socket) || is_own(&app.settings.addresses, request.headers()) {
+    if (safe && !socket) || is_own_origin(&app.settings.addresses, request.headers()) {
         return next.run(request).await;
     }
     let text = "Запрос пришёл не со страницы «Окна». / The request does not come from a page of Okno.";
     (StatusCode::FORBIDDEN, text).into_response()
 }
 
-fn is_own(addresses: &[String], headers: &HeaderMap) -> bool {
+fn is_own_origin(addresses: &[String], headers: &HeaderMap) -> bool {
     let text = |name: HeaderName| headers.get(name).and_then(|value| value.to_str().ok());
     let Some(origin) = text(header::ORIGIN) else { return false };
     let host = origin.split_once("://").map(|(_, host)| host);
@@ -260,13 +265,13 @@ fn is_own(addresses: &[String], headers: &HeaderMap) -> bool {
 pub struct Remote(pub SocketAddr);
 
 /// A connection of a browser.
-pub struct Io {
-    stream: Wire,
+pub struct Connection {
+    stream: Transport,
     /// A permit held while the connection is open, which limits the number of connections.
-    _place: OwnedSemaphorePermit,
+    _permit: OwnedSemaphorePermit,
 }
 
-enum Wire {
+enum Transport {
     Plain(TcpStream),
     Secure(Box<TlsStream<TcpStream>>),
 }
@@ -285,19 +290,19 @@ impl Connected<IncomingStream<'_, Secure>> for Remote {
 
 /// Returns the browser's IP address as text. It is empty if the request has no connection info, which happens
 /// only in tests.
-pub fn remote_of(info: Option<ConnectInfo<Remote>>) -> String {
+pub fn remote_ip(info: Option<ConnectInfo<Remote>>) -> String {
     info.map(|ConnectInfo(Remote(address))| address.ip().to_string()).unwrap_or_default()
 }
 
 pub struct Plain(TcpListener, Arc<Semaphore>);
 
 impl Listener for Plain {
-    type Io = Io;
+    type Io = Connection;
     type Addr = SocketAddr;
 
-    async fn accept(&mut self) -> (Io, SocketAddr) {
+    async fn accept(&mut self) -> (Connection, SocketAddr) {
         let (stream, remote, room) = accepted(&self.0, &self.1).await;
-        (Io { stream: Wire::Plain(stream), _place: room }, remote)
+        (Connection { stream: Transport::Plain(stream), _permit: room }, remote)
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
@@ -314,7 +319,8 @@ async fn accepted(
             Ok((stream, remote)) => {
                 // Pages are written in one piece, so Nagle's algorithm would only add delay.
                 let _ = stream.set_nodelay(true);
-                let _ = SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(SILENT_FOR));
+                let _ =
+                    SockRef::from(&stream).set_tcp_keepalive(&TcpKeepalive::new().with_time(KEEPALIVE_IDLE));
                 if let Ok(room) = room.clone().try_acquire_owned() {
                     return (stream, remote, room);
                 }
@@ -329,13 +335,13 @@ async fn accepted(
 
 /// A TLS listener. Handshakes run in separate tasks, so that a stalled browser does not block others.
 pub struct Secure {
-    ready: mpsc::Receiver<(Io, SocketAddr)>,
+    ready: mpsc::Receiver<(Connection, SocketAddr)>,
     address: io::Result<SocketAddr>,
 }
 
 impl Secure {
     fn start(socket: TcpListener, tls: TlsAcceptor) -> Self {
-        let (shaken, ready) = mpsc::channel(16);
+        let (ready_tx, ready) = mpsc::channel(16);
         let address = socket.local_addr();
         let room = Arc::new(Semaphore::new(HANDSHAKES_MAX));
         let connections = Arc::new(Semaphore::new(CONNECTIONS_MAX));
@@ -344,15 +350,22 @@ impl Secure {
                 let Ok(permit) = room.clone().acquire_owned().await else { return };
                 let (stream, remote, connection) = tokio::select! {
                     accepted = accepted(&socket, &connections) => accepted,
-                    () = shaken.closed() => return,
+                    () = ready_tx.closed() => return,
                 };
-                let (tls, shaken) = (tls.clone(), shaken.clone());
+                let (tls, ready_tx) = (tls.clone(), ready_tx.clone());
                 tokio::spawn(async move {
                     let _permit = permit;
-                    if let Ok(Ok(stream)) = tokio::time::timeout(HANDSHAKE_WITHIN, tls.accept(stream)).await {
+                    if let Ok(Ok(stream)) = tokio::time::timeout(HANDSHAKE_TIMEOUT, tls.accept(stream)).await
+                    {
                         // Sending fails only when the server is stopping.
-                        let _ = shaken
-                            .send((Io { stream: Wire::Secure(Box::new(stream)), _place: connection }, remote))
+                        let _ = ready_tx
+                            .send((
+                                Connection {
+                                    stream: Transport::Secure(Box::new(stream)),
+                                    _permit: connection,
+                                },
+                                remote,
+                            ))
                             .await;
                     }
                 });
@@ -363,10 +376,10 @@ impl Secure {
 }
 
 impl Listener for Secure {
-    type Io = Io;
+    type Io = Connection;
     type Addr = SocketAddr;
 
-    async fn accept(&mut self) -> (Io, SocketAddr) {
+    async fn accept(&mut self) -> (Connection, SocketAddr) {
         match self.ready.recv().await {
             Some(ready) => ready,
             None => std::future::pending().await,
@@ -384,13 +397,13 @@ impl Listener for Secure {
 macro_rules! each {
     ($io:expr, $stream:ident => $call:expr) => {
         match &mut $io.get_mut().stream {
-            Wire::Plain($stream) => $call,
-            Wire::Secure($stream) => $call,
+            Transport::Plain($stream) => $call,
+            Transport::Secure($stream) => $call,
         }
     };
 }
 
-impl AsyncRead for Io {
+impl AsyncRead for Connection {
     fn poll_read(
         self: Pin<&mut Self>,
         context: &mut Context<'_>,
@@ -400,7 +413,7 @@ impl AsyncRead for Io {
     }
 }
 
-impl AsyncWrite for Io {
+impl AsyncWrite for Connection {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         each!(self, stream => Pin::new(stream).poll_write(context, bytes))
     }
@@ -415,8 +428,8 @@ impl AsyncWrite for Io {
 }
 
 /// Returns true if the request comes from the page's script, which needs only the main content of the page.
-pub fn is_quiet(headers: &HeaderMap) -> bool {
-    headers.contains_key(QUIET)
+pub fn is_from_script(headers: &HeaderMap) -> bool {
+    headers.contains_key(SCRIPT_HEADER)
 }
 
 #[cfg(test)]
@@ -429,7 +442,7 @@ mod tests {
         let check = |pairs: &[(HeaderName, &str)]| {
             let headers =
                 pairs.iter().map(|(name, value)| (name.clone(), value.parse().expect("ascii"))).collect();
-            is_own(&addresses, &headers)
+            is_own_origin(&addresses, &headers)
         };
         assert!(check(&[(header::ORIGIN, "https://n2.mfc.example"), (header::HOST, "n1.mfc.example")]));
         assert!(check(&[(header::ORIGIN, "http://127.0.0.1:8080"), (header::HOST, "127.0.0.1:8080")]));

@@ -16,7 +16,7 @@ use std::{
 };
 
 /// How often the certificate file's modification time is checked.
-const LOOK_EVERY: Duration = Duration::from_secs(10);
+const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 
 /// The paths of the PEM files that hold the certificate chain and the private key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,66 +32,67 @@ impl TlsFiles {
     }
 
     fn load(&self) -> Result<CertifiedKey, String> {
-        let told = |path: &PathBuf, error: String| format!("{}: {error}", path.display());
-        let read = |path: &PathBuf| files::read(path).map_err(|error| told(path, error.to_string()));
-        let chain =
-            files::certificates(&read(&self.certificate)?).map_err(|error| told(&self.certificate, error))?;
-        let key = files::key(&read(&self.key)?).map_err(|error| told(&self.key, error))?;
-        pair(chain, &key).map_err(|error| told(&self.certificate, error))
+        let describe = |path: &PathBuf, error: String| format!("{}: {error}", path.display());
+        let read = |path: &PathBuf| files::read(path).map_err(|error| describe(path, error.to_string()));
+        let chain = files::certificates(&read(&self.certificate)?)
+            .map_err(|error| describe(&self.certificate, error))?;
+        let key = files::key(&read(&self.key)?).map_err(|error| describe(&self.key, error))?;
+        pair(chain, &key).map_err(|error| describe(&self.certificate, error))
     }
 
-    fn changed(&self) -> Option<SystemTime> {
+    fn modified(&self) -> Option<SystemTime> {
         std::fs::metadata(&self.certificate).and_then(|file| file.modified()).ok()
     }
 
     /// Builds the TLS configuration for a listener that serves browsers.
     pub(crate) fn server(self) -> Result<Arc<ServerConfig>, String> {
-        let held = Held { key: Arc::new(self.load()?), changed: self.changed(), looked: Instant::now() };
-        let renewed = Renewed { files: self, held: Mutex::new(held) };
+        let loaded =
+            LoadedKey { key: Arc::new(self.load()?), modified: self.modified(), checked_at: Instant::now() };
+        let resolver = ReloadingResolver { files: self, loaded: Mutex::new(loaded) };
         let mut config =
             ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
                 .with_safe_default_protocol_versions()
                 .map_err(|error| error.to_string())?
                 .with_no_client_auth()
-                .with_cert_resolver(Arc::new(renewed));
+                .with_cert_resolver(Arc::new(resolver));
         // WebSockets need HTTP/1.1.
         config.alpn_protocols = vec![b"http/1.1".to_vec()];
         Ok(Arc::new(config))
     }
 }
 
-struct Held {
+struct LoadedKey {
     key: Arc<CertifiedKey>,
-    changed: Option<SystemTime>,
-    looked: Instant,
+    modified: Option<SystemTime>,
+    checked_at: Instant,
 }
 
 /// A certificate resolver that reloads the files when they change. It always holds a usable certificate and
 /// key, because files that fail to load never replace them.
-struct Renewed {
+struct ReloadingResolver {
     files: TlsFiles,
-    held: Mutex<Held>,
+    loaded: Mutex<LoadedKey>,
 }
 
-impl fmt::Debug for Renewed {
+impl fmt::Debug for ReloadingResolver {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Renewed").field("files", &self.files).finish_non_exhaustive()
     }
 }
 
-impl ResolvesServerCert for Renewed {
+impl ResolvesServerCert for ReloadingResolver {
     fn resolve(&self, _hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
-        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
-        if held.looked.elapsed() >= LOOK_EVERY {
-            held.looked = Instant::now();
-            let changed = self.files.changed();
-            if changed != held.changed {
+        let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
+        if loaded.checked_at.elapsed() >= CHECK_INTERVAL {
+            loaded.checked_at = Instant::now();
+            let modified = self.files.modified();
+            if modified != loaded.modified {
                 match self.files.load() {
-                    Ok(key) => (held.key, held.changed) = (Arc::new(key), changed),
+                    Ok(key) => (loaded.key, loaded.modified) = (Arc::new(key), modified),
                     Err(error) => tracing::warn!(error, "the new certificate of the pages cannot be used"),
                 }
             }
         }
-        Some(held.key.clone())
+        Some(loaded.key.clone())
     }
 }

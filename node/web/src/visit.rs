@@ -1,10 +1,10 @@
 //! Request extractors that identify the browser's language, session and device. A screen takes a [`Visit`]
-//! (anyone), a [`Signed`] (a signed-in person) or a [`Device`] (a kiosk, board or workstation), and calls the
+//! (anyone), a [`SignedIn`] (a signed-in person) or a [`Device`] (a kiosk, board or workstation), and calls the
 //! cluster through it on that person's or device's behalf.
 
 use crate::{
-    error::{Shown, Trouble},
-    server::{App, Remote, remote_of},
+    error::{PageError, PageResult},
+    server::{App, Remote, remote_ip},
     ui::Language,
 };
 use axum::{
@@ -24,9 +24,9 @@ const LANGUAGE: &str = "okno-language";
 const SETUP: &str = "okno-setup";
 /// The name of the cookie that holds an ESIA sign-in in progress, followed by that cookie's lifetime.
 const ESIA: &str = "okno-esia";
-const ESIA_FOR: Duration = Duration::from_secs(15 * 60);
+const ESIA_MAX_AGE: Duration = Duration::from_secs(15 * 60);
 /// The lifetime of device cookies. Browsers retain a cookie for at most 400 days, so a device renews its own.
-const DEVICE_FOR: Duration = Duration::from_secs(400 * 24 * 3_600);
+const DEVICE_MAX_AGE: Duration = Duration::from_secs(400 * 24 * 3_600);
 
 /// The context of any browser request, signed in or not: its cookies, language, address and path.
 #[derive(Clone)]
@@ -53,7 +53,7 @@ impl Visit {
             "en" => Language::English,
             _ => Language::Russian,
         };
-        let address = remote_of(parts.extensions.get::<ConnectInfo<Remote>>().cloned());
+        let address = remote_ip(parts.extensions.get::<ConnectInfo<Remote>>().cloned());
         let path = parts.uri.path_and_query().map(ToString::to_string).unwrap_or_default();
         let (session, device, setup) = (cookie(SESSION), cookie(DEVICE), cookie(SETUP));
         Self { app, l, session, device, setup, esia: cookie(ESIA), address, path }
@@ -69,51 +69,51 @@ impl Visit {
     }
 
     /// Returns true if an offline office server is serving the page from its replica.
-    pub fn is_alone(&self) -> bool {
-        self.app.settings.alone_ms().is_some()
+    pub fn is_offline(&self) -> bool {
+        self.app.settings.offline_since_ms().is_some()
     }
 
     /// Calls the cluster without a session.
-    pub async fn call<C: Call>(&self, request: C) -> Shown<C::Response> {
+    pub async fn call<C: Call>(&self, request: C) -> PageResult<C::Response> {
         call(&self.client_of("", ""), self.l, request).await
     }
 
     /// Calls the cluster as the signed-in person without extending the session. It is meant for requests that
     /// a page makes by itself.
-    pub async fn background<C: Call>(&self, request: C) -> Shown<C::Response> {
+    pub async fn background<C: Call>(&self, request: C) -> PageResult<C::Response> {
         if self.session.is_empty() {
-            return Err(Trouble::sign_in(self.l));
+            return Err(PageError::sign_in(self.l));
         }
         call(&self.client_of(&self.session, ""), self.l, request).await
     }
 
     /// Stores a person's session in a cookie that lasts until the browser is closed.
-    pub fn keep_session(&self, response: &mut Response, session: &str) {
-        self.keep(response, SESSION, session, None);
+    pub fn set_session_cookie(&self, response: &mut Response, session: &str) {
+        self.set_cookie(response, SESSION, session, None);
     }
 
-    pub fn keep_device(&self, response: &mut Response, key: &str) {
-        self.keep(response, DEVICE, key, Some(DEVICE_FOR));
+    pub fn set_device_cookie(&self, response: &mut Response, key: &str) {
+        self.set_cookie(response, DEVICE, key, Some(DEVICE_MAX_AGE));
     }
 
     /// Stores the device's setup in a cookie. `setup` must be URL-encoded, which makes it a valid cookie
     /// value.
-    pub fn keep_setup(&self, response: &mut Response, setup: &str) {
-        self.keep(response, SETUP, setup, Some(DEVICE_FOR));
+    pub fn set_setup_cookie(&self, response: &mut Response, setup: &str) {
+        self.set_cookie(response, SETUP, setup, Some(DEVICE_MAX_AGE));
     }
 
     /// Stores the URL-encoded state of an ESIA sign-in in a cookie. An empty `visit` removes the cookie.
-    pub fn keep_esia(&self, response: &mut Response, visit: &str) {
-        self.keep(response, ESIA, visit, Some(ESIA_FOR));
+    pub fn set_esia_cookie(&self, response: &mut Response, visit: &str) {
+        self.set_cookie(response, ESIA, visit, Some(ESIA_MAX_AGE));
     }
 
-    pub fn keep_language(&self, response: &mut Response, language: Language) {
-        self.keep(response, LANGUAGE, language.tag(), Some(DEVICE_FOR));
+    pub fn set_language_cookie(&self, response: &mut Response, language: Language) {
+        self.set_cookie(response, LANGUAGE, language.tag(), Some(DEVICE_MAX_AGE));
     }
 
     /// Sets a cookie for the common domain, so that every node receives it. An empty value removes the
     /// cookie.
-    fn keep(&self, response: &mut Response, name: &str, value: &str, age: Option<Duration>) {
+    fn set_cookie(&self, response: &mut Response, name: &str, value: &str, age: Option<Duration>) {
         let age = if value.is_empty() { Some(Duration::ZERO) } else { age };
         let age = age.map(|age| format!("; Max-Age={}", age.as_secs())).unwrap_or_default();
         let domain = &self.app.settings.domain;
@@ -137,17 +137,17 @@ fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
         .find_map(|pair| pair.trim().strip_prefix(name)?.strip_prefix('='))
 }
 
-async fn call<C: Call>(client: &Client, l: Language, request: C) -> Shown<C::Response> {
+async fn call<C: Call>(client: &Client, l: Language, request: C) -> PageResult<C::Response> {
     match client.call(request).await {
         Ok(answer) => Ok(answer.response),
-        Err(error) => Err(Trouble::of(l, &error)),
+        Err(error) => Err(PageError::of(l, &error)),
     }
 }
 
 /// The context of a request from a signed-in person. Outside `/account`, a person who must still change the
 /// password or set up a second factor is redirected there instead.
 #[derive(Clone)]
-pub struct Signed {
+pub struct SignedIn {
     pub visit: Visit,
     pub l: Language,
     pub me: v1::GetSessionResponse,
@@ -156,19 +156,19 @@ pub struct Signed {
     pub client: Client,
 }
 
-impl Signed {
+impl SignedIn {
     /// Calls the cluster on this person's behalf.
-    pub async fn call<C: Call>(&self, request: C) -> Shown<C::Response> {
+    pub async fn call<C: Call>(&self, request: C) -> PageResult<C::Response> {
         call(&self.client, self.l, request).await
     }
 
     /// Returns the office where the person is working: the workstation's office if the person is assigned to
     /// it, and otherwise the person's first office.
-    pub fn office(&self) -> Shown<&v1::Office> {
+    pub fn office(&self) -> PageResult<&v1::Office> {
         let here = self.workstation.as_ref().and_then(|station| station.works_in.first());
         let own = |office: &&v1::Office| self.me.offices.contains(&office.code);
         here.filter(own).or_else(|| self.me.works_in.first()).ok_or_else(|| {
-            Trouble::new(self.l, self.l.t("Вам не назначен ни один офис", "You are assigned to no office"))
+            PageError::new(self.l, self.l.t("Вам не назначен ни один офис", "You are assigned to no office"))
         })
     }
 
@@ -183,11 +183,11 @@ impl Signed {
 
     /// Fails unless the person has one of the given roles. The cluster enforces roles too, so this only
     /// reports the refusal sooner.
-    pub fn needs(&self, roles: &[&str]) -> Shown<()> {
+    pub fn require_role(&self, roles: &[&str]) -> PageResult<()> {
         if roles.contains(&self.me.role.as_str()) {
             return Ok(());
         }
-        Err(Trouble::new(
+        Err(PageError::new(
             self.l,
             self.l.t("Эта страница не для вашей роли", "This page is not for your role"),
         ))
@@ -204,30 +204,30 @@ pub struct Device {
 }
 
 impl Device {
-    pub async fn call<C: Call>(&self, request: C) -> Shown<C::Response> {
+    pub async fn call<C: Call>(&self, request: C) -> PageResult<C::Response> {
         call(&self.client, self.l, request).await
     }
 }
 
 /// Looks up the owner of a session, and marks the session as used.
-async fn who(visit: &Visit, session: &str) -> Shown<v1::GetSessionResponse> {
+async fn get_session(visit: &Visit, session: &str) -> PageResult<v1::GetSessionResponse> {
     call(&visit.client_of(session, ""), visit.l, v1::GetSessionRequest {}).await
 }
 
 /// The response sent instead of a screen when the person or device cannot be authenticated.
-pub enum Instead {
-    Page(Redirect),
-    Trouble(Trouble),
+pub enum AuthRejection {
+    Redirect(Redirect),
+    Error(PageError),
     /// An error page that reloads itself, because a device is unattended.
-    Later(Trouble),
+    Retry(PageError),
 }
 
-impl IntoResponse for Instead {
+impl IntoResponse for AuthRejection {
     fn into_response(self) -> Response {
         match self {
-            Self::Page(page) => page.into_response(),
-            Self::Trouble(trouble) => trouble.into_response(),
-            Self::Later(trouble) => ([(header::REFRESH, "5")], trouble).into_response(),
+            Self::Redirect(page) => page.into_response(),
+            Self::Error(error) => error.into_response(),
+            Self::Retry(error) => ([(header::REFRESH, "5")], error).into_response(),
         }
     }
 }
@@ -244,44 +244,44 @@ where
     }
 }
 
-impl<S> FromRequestParts<S> for Signed
+impl<S> FromRequestParts<S> for SignedIn
 where
     Arc<App>: FromRef<S>,
     S: Send + Sync,
 {
-    type Rejection = Instead;
+    type Rejection = AuthRejection;
 
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Instead> {
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, AuthRejection> {
         let visit = Visit::of(Arc::from_ref(state), parts);
         // Page navigation is redirected to the sign-in page and back. A form submission gets an error, so
         // that the form stays open.
-        let asks = |visit: &Visit| match parts.method == http::Method::GET
-            && !crate::server::is_quiet(&parts.headers)
+        let require_sign_in = |visit: &Visit| match parts.method == http::Method::GET
+            && !crate::server::is_from_script(&parts.headers)
         {
             true => {
                 let back = serde_urlencoded::to_string([("to", &visit.path)]).unwrap_or_default();
-                Instead::Page(Redirect::to(&format!("/sign-in?{back}")))
+                AuthRejection::Redirect(Redirect::to(&format!("/sign-in?{back}")))
             }
-            false => Instead::Trouble(Trouble::sign_in(visit.l)),
+            false => AuthRejection::Error(PageError::sign_in(visit.l)),
         };
         if visit.session.is_empty() {
-            return Err(asks(&visit));
+            return Err(require_sign_in(&visit));
         }
         let station = async {
             // A workstation whose key was revoked continues as an ordinary browser.
             if visit.device.starts_with("workstation.") {
-                who(&visit, &visit.device).await.ok()
+                get_session(&visit, &visit.device).await.ok()
             } else {
                 None
             }
         };
-        let (me, workstation) = tokio::join!(who(&visit, &visit.session), station);
-        let me = me.map_err(|trouble| match trouble.is("SESSION_OVER") {
-            true => asks(&visit),
-            false => Instead::Trouble(trouble),
+        let (me, workstation) = tokio::join!(get_session(&visit, &visit.session), station);
+        let me = me.map_err(|error| match error.is("SESSION_OVER") {
+            true => require_sign_in(&visit),
+            false => AuthRejection::Error(error),
         })?;
         if (me.password_due || me.second_factor_due) && !parts.uri.path().starts_with("/account") {
-            return Err(Instead::Page(Redirect::to("/account")));
+            return Err(AuthRejection::Redirect(Redirect::to("/account")));
         }
         let name = workstation.as_ref().map(|station| station.id.clone()).unwrap_or_default();
         let client = visit.client_of(&visit.session, &name);
@@ -294,17 +294,18 @@ where
     Arc<App>: FromRef<S>,
     S: Send + Sync,
 {
-    type Rejection = Instead;
+    type Rejection = AuthRejection;
 
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Instead> {
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, AuthRejection> {
         let visit = Visit::of(Arc::from_ref(state), parts);
         if visit.device.is_empty() {
-            return Err(Instead::Page(Redirect::to("/device")));
+            return Err(AuthRejection::Redirect(Redirect::to("/device")));
         }
-        let me = who(&visit, &visit.device).await.map_err(|trouble| match trouble.is("SESSION_OVER") {
-            true => Instead::Page(Redirect::to("/device")),
-            false => Instead::Later(trouble),
-        })?;
+        let me =
+            get_session(&visit, &visit.device).await.map_err(|error| match error.is("SESSION_OVER") {
+                true => AuthRejection::Redirect(Redirect::to("/device")),
+                false => AuthRejection::Retry(error),
+            })?;
         let client = visit.client_of(&visit.device, "");
         Ok(Self { l: visit.l, me, client, visit })
     }

@@ -6,7 +6,7 @@
 //! space is well above it again ([`CLEARS_AT_PERCENT`]). Otherwise a disk near a threshold would start and
 //! stop accepting work every second.
 
-use okno_settings::{ByteSize, Wrong, plain, section};
+use okno_settings::{ByteSize, InvalidSetting, plain, section};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -85,28 +85,28 @@ section! {
         /// log truncation. Capped at 1 % of the file system; 0 disables it.
         reserve: ByteSize = ByteSize::mib(64);
     }
-    check = one_below_the_other;
+    check = check_thresholds;
 }
 
-fn one_below_the_other(disk: &DiskSection) -> Result<(), Wrong> {
+fn check_thresholds(disk: &DiskSection) -> Result<(), InvalidSetting> {
     for (threshold, key) in [(disk.warn, "warn"), (disk.stop_new, "stop_new"), (disk.stop, "stop")] {
         if !(0.0..=100.0).contains(&threshold.percent) {
-            return Err(Wrong::new(key, "expected percent of 0 to 100"));
+            return Err(InvalidSetting::new(key, "expected percent of 0 to 100"));
         }
     }
     let below = |low: Threshold, high: Threshold| low.percent <= high.percent && low.bytes <= high.bytes;
     if !below(disk.stop_new, disk.warn) {
-        return Err(Wrong::new("stop_new", "expected at most disk.warn, in percent and in bytes"));
+        return Err(InvalidSetting::new("stop_new", "expected at most disk.warn, in percent and in bytes"));
     }
     if !below(disk.stop, disk.stop_new) {
-        return Err(Wrong::new("stop", "expected at most disk.stop_new, in percent and in bytes"));
+        return Err(InvalidSetting::new("stop", "expected at most disk.stop_new, in percent and in bytes"));
     }
     Ok(())
 }
 
 /// A measurement of a file system's free and total space, in bytes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Room {
+pub struct DiskSpace {
     /// The bytes available to the node.
     pub free: u64,
     pub total: u64,
@@ -114,12 +114,12 @@ pub struct Room {
 
 /// Tracks the [`Level`] of one disk across measurements, with hysteresis.
 #[derive(Debug, Clone)]
-pub struct Gauge {
+pub struct LevelTracker {
     settings: DiskSection,
     level: Level,
 }
 
-impl Gauge {
+impl LevelTracker {
     pub fn new(settings: DiskSection) -> Self {
         Self { settings, level: Level::Fine }
     }
@@ -129,12 +129,12 @@ impl Gauge {
     }
 
     /// Records a new measurement and returns the resulting level.
-    pub fn look(&mut self, room: Room) -> Level {
+    pub fn update(&mut self, space: DiskSpace) -> Level {
         let DiskSection { warn, stop_new, stop, .. } = self.settings;
         let steps = [(Level::Stop, stop), (Level::StopNew, stop_new), (Level::Low, warn)];
-        let below = |bound: u128| u128::from(room.free) * 100 < bound;
+        let below = |bound: u128| u128::from(space.free) * 100 < bound;
         let next = steps.into_iter().find(|(level, threshold)| {
-            let bound = u128::from(threshold.of(room.total));
+            let bound = u128::from(threshold.of(space.total));
             // Hysteresis: an active level ends only above a higher bound.
             below(bound * if self.level >= *level { CLEARS_AT_PERCENT } else { 100 })
         });
@@ -181,9 +181,9 @@ fn better(own: Level, others: &[(u64, Level)]) -> Option<u64> {
 }
 
 /// Detects a slow disk from the duration of log appends, with hysteresis. The disk is slow as soon as one
-/// append takes too long, and fast again after [`FAST_AFTER_LOOKS`] checks without a slow append.
+/// append takes too long, and fast again after [`FAST_AFTER_CHECKS`] checks without a slow append.
 #[derive(Debug, Clone, Default)]
-pub struct Slowness {
+pub struct SlowDiskDetector {
     /// The total number of slow appends at the previous check.
     seen: u64,
     /// The number of clean checks remaining until the disk counts as fast.
@@ -192,14 +192,14 @@ pub struct Slowness {
 
 /// The number of clean checks after which a slow disk counts as fast again. At one check per second this is a
 /// minute, so a disk that stalls intermittently stays slow in between.
-pub const FAST_AFTER_LOOKS: u32 = 60;
+pub const FAST_AFTER_CHECKS: u32 = 60;
 
-impl Slowness {
+impl SlowDiskDetector {
     /// Records one check and returns true if the disk counts as slow. `slow` is the total number of slow
     /// appends since startup, and `now` is true if an append in progress has already taken too long.
-    pub fn look(&mut self, slow: u64, now: bool) -> bool {
+    pub fn update(&mut self, slow: u64, now: bool) -> bool {
         if slow > self.seen || now {
-            self.left = FAST_AFTER_LOOKS;
+            self.left = FAST_AFTER_CHECKS;
         } else {
             self.left = self.left.saturating_sub(1);
         }
@@ -219,29 +219,29 @@ mod tests {
         DiskSection { warn: at(10.0, 20), stop_new: at(5.0, 10), stop: at(2.0, 4), ..DiskSection::default() }
     }
 
-    fn look(gauge: &mut Gauge, free: u64) -> Level {
-        gauge.look(Room { free: free * GIB, total: 100 * GIB })
+    fn update(tracker: &mut LevelTracker, free: u64) -> Level {
+        tracker.update(DiskSpace { free: free * GIB, total: 100 * GIB })
     }
 
     #[test]
     fn levels_come_one_by_one_and_go_with_hysteresis() {
-        let mut gauge = Gauge::new(settings());
-        let course: Vec<Level> = [50, 10, 9, 5, 4, 2, 1, 2, 3, 5, 6, 11, 12, 10]
+        let mut tracker = LevelTracker::new(settings());
+        let levels: Vec<Level> = [50, 10, 9, 5, 4, 2, 1, 2, 3, 5, 6, 11, 12, 10]
             .into_iter()
-            .map(|free| look(&mut gauge, free))
+            .map(|free| update(&mut tracker, free))
             .collect();
         use Level::{Fine, Low, Stop, StopNew};
         assert_eq!(
-            course,
+            levels,
             [Fine, Fine, Low, Low, StopNew, StopNew, Stop, Stop, StopNew, StopNew, Low, Low, Fine, Fine]
         );
     }
 
     #[test]
     fn a_disk_may_fill_up_between_two_looks() {
-        let mut gauge = Gauge::new(settings());
-        assert_eq!(look(&mut gauge, 0), Level::Stop);
-        assert_eq!(look(&mut gauge, 90), Level::Fine);
+        let mut tracker = LevelTracker::new(settings());
+        assert_eq!(update(&mut tracker, 0), Level::Stop);
+        assert_eq!(update(&mut tracker, 90), Level::Fine);
     }
 
     #[test]
@@ -286,13 +286,13 @@ mod tests {
 
     #[test]
     fn a_disk_stays_slow_for_a_while() {
-        let mut slowness = Slowness::default();
-        assert!(!slowness.look(0, false));
-        assert!(slowness.look(1, false));
-        for _ in 1..FAST_AFTER_LOOKS {
-            assert!(slowness.look(1, false));
+        let mut detector = SlowDiskDetector::default();
+        assert!(!detector.update(0, false));
+        assert!(detector.update(1, false));
+        for _ in 1..FAST_AFTER_CHECKS {
+            assert!(detector.update(1, false));
         }
-        assert!(!slowness.look(1, false));
-        assert!(slowness.look(1, true), "one that has not returned yet");
+        assert!(!detector.update(1, false));
+        assert!(detector.update(1, true), "one that has not returned yet");
     }
 }

@@ -254,11 +254,11 @@ fn parse_sample(line: &str) -> Result<(String, Labels, f64), String> {
 /// after the closing quote.
 fn quoted(text: &str) -> Result<(String, &str), String> {
     let mut value = String::new();
-    let mut letters = text.char_indices();
-    while let Some((place, letter)) = letters.next() {
-        match letter {
-            '"' => return Ok((value, &text[place + 1..])),
-            '\\' => match letters.next() {
+    let mut chars = text.char_indices();
+    while let Some((index, ch)) = chars.next() {
+        match ch {
+            '"' => return Ok((value, &text[index + 1..])),
+            '\\' => match chars.next() {
                 Some((_, '\\')) => value.push('\\'),
                 Some((_, '"')) => value.push('"'),
                 Some((_, 'n')) => value.push('\n'),

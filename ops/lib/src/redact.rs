@@ -17,7 +17,7 @@ pub const ADDRESS: &str = "[address]";
 
 /// Returns `input` with e-mail addresses, Cyrillic words and long numbers replaced by placeholders.
 pub fn text(input: &str) -> String {
-    numbers(&words(&addresses(input)))
+    redact_numbers(&redact_words(&redact_addresses(input)))
 }
 
 /// Redacts log lines. In a JSON line, strings are redacted and numeric fields are retained. Any other line is
@@ -25,45 +25,45 @@ pub fn text(input: &str) -> String {
 pub fn log_lines(input: &[u8]) -> Vec<u8> {
     let mut out = Vec::with_capacity(input.len());
     for line in String::from_utf8_lossy(input).lines() {
-        let sieved = match serde_json::from_str::<serde_json::Value>(line) {
+        let redacted = match serde_json::from_str::<serde_json::Value>(line) {
             Ok(mut value) => {
-                sieve(&mut value);
+                redact_json(&mut value);
                 value.to_string()
             }
             Err(_) => text(line),
         };
-        out.extend_from_slice(sieved.as_bytes());
+        out.extend_from_slice(redacted.as_bytes());
         out.push(b'\n');
     }
     out
 }
 
-fn sieve(value: &mut serde_json::Value) {
+fn redact_json(value: &mut serde_json::Value) {
     use serde_json::Value;
     match value {
         Value::String(string) => *string = text(string),
-        Value::Array(items) => items.iter_mut().for_each(sieve),
-        Value::Object(fields) => fields.values_mut().for_each(sieve),
+        Value::Array(items) => items.iter_mut().for_each(redact_json),
+        Value::Object(fields) => fields.values_mut().for_each(redact_json),
         Value::Null | Value::Bool(_) | Value::Number(_) => {}
     }
 }
 
-fn is_cyrillic(letter: char) -> bool {
-    ('\u{0400}'..='\u{052F}').contains(&letter)
+fn is_cyrillic(ch: char) -> bool {
+    ('\u{0400}'..='\u{052F}').contains(&ch)
 }
 
 /// Replaces Cyrillic words. A run of words, including initials and hyphens, becomes one placeholder.
-fn words(input: &str) -> String {
+fn redact_words(input: &str) -> String {
     let mut out = String::with_capacity(input.len());
     let mut rest = input;
     while let Some(start) = rest.find(is_cyrillic) {
         out.push_str(&rest[..start]);
         let tail = &rest[start..];
         let mut end = 0;
-        for (place, letter) in tail.char_indices() {
-            if is_cyrillic(letter) {
-                end = place + letter.len_utf8();
-            } else if !matches!(letter, ' ' | '-' | '.' | '«' | '»' | '\'') {
+        for (index, ch) in tail.char_indices() {
+            if is_cyrillic(ch) {
+                end = index + ch.len_utf8();
+            } else if !matches!(ch, ' ' | '-' | '.' | '«' | '»' | '\'') {
                 break;
             }
         }
@@ -75,8 +75,8 @@ fn words(input: &str) -> String {
 }
 
 /// Replaces e-mail addresses: any token with an `@` that is followed by a dot.
-fn addresses(input: &str) -> String {
-    let part = |letter: char| letter.is_alphanumeric() || matches!(letter, '.' | '_' | '-' | '+' | '@');
+fn redact_addresses(input: &str) -> String {
+    let part = |ch: char| ch.is_alphanumeric() || matches!(ch, '.' | '_' | '-' | '+' | '@');
     let mut out = String::with_capacity(input.len());
     let mut token = String::new();
     let flush = |token: &mut String, out: &mut String| {
@@ -85,12 +85,12 @@ fn addresses(input: &str) -> String {
         out.push_str(if is_address { ADDRESS } else { token });
         token.clear();
     };
-    for letter in input.chars() {
-        if part(letter) {
-            token.push(letter);
+    for ch in input.chars() {
+        if part(ch) {
+            token.push(ch);
         } else {
             flush(&mut token, &mut out);
-            out.push(letter);
+            out.push(ch);
         }
     }
     flush(&mut token, &mut out);
@@ -99,44 +99,44 @@ fn addresses(input: &str) -> String {
 
 /// Replaces long numbers, including the separators that people write between digits. Digits that are part of
 /// a word, such as a hash or a UUID, are retained.
-fn numbers(input: &str) -> String {
-    let letters: Vec<char> = input.chars().collect();
+fn redact_numbers(input: &str) -> String {
+    let chars: Vec<char> = input.chars().collect();
     let mut out = String::with_capacity(input.len());
     let mut at = 0;
-    while at < letters.len() {
-        let begins = letters[at].is_ascii_digit() || (letters[at] == '+' || letters[at] == '(');
-        let free = at == 0 || !is_word(letters[at - 1]);
+    while at < chars.len() {
+        let begins = chars[at].is_ascii_digit() || (chars[at] == '+' || chars[at] == '(');
+        let free = at == 0 || !is_word(chars[at - 1]);
         if !(begins && free) {
-            out.push(letters[at]);
+            out.push(chars[at]);
             at += 1;
             continue;
         }
         let (mut end, mut last, mut digits, mut gap) = (at, at, 0, 0);
-        while end < letters.len() {
-            if letters[end].is_ascii_digit() {
+        while end < chars.len() {
+            if chars[end].is_ascii_digit() {
                 digits += 1;
                 gap = 0;
                 last = end + 1;
-            } else if matches!(letters[end], ' ' | '-' | '(' | ')' | '+') && gap < 2 {
+            } else if matches!(chars[end], ' ' | '-' | '(' | ')' | '+') && gap < 2 {
                 gap += 1;
             } else {
                 break;
             }
             end += 1;
         }
-        let whole = letters.get(last).is_none_or(|next| !is_word(*next));
+        let whole = chars.get(last).is_none_or(|next| !is_word(*next));
         if whole && (DIGITS_MIN..=DIGITS_MAX).contains(&digits) {
             out.push_str(NUMBER);
         } else {
-            out.extend(&letters[at..last.max(at + 1)]);
+            out.extend(&chars[at..last.max(at + 1)]);
         }
         at = last.max(at + 1);
     }
     out
 }
 
-fn is_word(letter: char) -> bool {
-    letter.is_alphanumeric() || letter == '_'
+fn is_word(ch: char) -> bool {
+    ch.is_alphanumeric() || ch == '_'
 }
 
 #[cfg(test)]

@@ -9,9 +9,9 @@ use std::{
 
 /// The directories that file systems create: for recovered files (ext) and for snapshots (NFS servers, btrfs,
 /// ZFS).
-const DIRECTORIES: [&str; 4] = ["lost+found", ".snapshot", ".snapshots", ".zfs"];
+const SYSTEM_DIRECTORIES: [&str; 4] = ["lost+found", ".snapshot", ".snapshots", ".zfs"];
 /// The prefix, followed by a hexadecimal number, that an NFS client gives a file that was deleted while open.
-const REMOVED: &str = ".nfs";
+const NFS_PREFIX: &str = ".nfs";
 
 /// Returns the sorted names in a directory, excluding the file system's own entries. A missing directory
 /// counts as empty.
@@ -23,7 +23,7 @@ pub fn contents(directory: &Path) -> io::Result<Vec<OsString>> {
     let mut names = Vec::new();
     for entry in entries {
         let entry = entry?;
-        if !is_the_file_systems(&entry.file_name(), entry.file_type()?.is_dir()) {
+        if !is_system_entry(&entry.file_name(), entry.file_type()?.is_dir()) {
             names.push(entry.file_name());
         }
     }
@@ -31,12 +31,12 @@ pub fn contents(directory: &Path) -> io::Result<Vec<OsString>> {
     Ok(names)
 }
 
-fn is_the_file_systems(name: &OsStr, directory: bool) -> bool {
+fn is_system_entry(name: &OsStr, directory: bool) -> bool {
     let Some(name) = name.to_str() else { return false };
     if directory {
-        return DIRECTORIES.contains(&name);
+        return SYSTEM_DIRECTORIES.contains(&name);
     }
-    let number = name.strip_prefix(REMOVED).unwrap_or_default();
+    let number = name.strip_prefix(NFS_PREFIX).unwrap_or_default();
     !number.is_empty() && number.bytes().all(|b| b.is_ascii_hexdigit())
 }
 
@@ -49,7 +49,7 @@ mod tests {
         let root = tempfile::tempdir().expect("directory");
         let path = root.path();
         assert_eq!(contents(&path.join("absent")).expect("reads").len(), 0);
-        for name in DIRECTORIES {
+        for name in SYSTEM_DIRECTORIES {
             fs::create_dir(path.join(name)).expect("made");
         }
         fs::write(path.join(".nfs000000000a1b2c3d00000001"), "").expect("written");

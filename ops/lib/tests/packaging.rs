@@ -44,8 +44,8 @@ fn the_unit_lets_backups_go_where_the_manual_puts_them() {
 
 /// Runs `okno-poweroff` with the given NUT settings and a fake `upsmon` that only echoes its arguments.
 fn power_off(settings: Option<&str>) -> (Output, bool) {
-    let machine = tempfile::tempdir().expect("a folder");
-    let path = |name: &str| machine.path().join(name);
+    let host = tempfile::tempdir().expect("a folder");
+    let path = |name: &str| host.path().join(name);
     if let Some(settings) = settings {
         std::fs::write(path("upsmon.conf"), settings).expect("our own folder");
     }
@@ -53,10 +53,10 @@ fn power_off(settings: Option<&str>) -> (Output, bool) {
     let executable = std::fs::Permissions::from_mode(0o755);
     std::fs::set_permissions(path("upsmon"), executable).expect("our own folder");
     std::fs::write(path("asked"), "").expect("our own folder");
-    let programs = format!("{}:/usr/bin:/bin", machine.path().display());
+    let programs = format!("{}:/usr/bin:/bin", host.path().display());
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../packaging/okno-poweroff");
     let mut run = Command::new("/bin/sh");
-    run.arg(script).arg(path("asked")).env("PATH", programs).env("NUT_CONFPATH", machine.path());
+    run.arg(script).arg(path("asked")).env("PATH", programs).env("NUT_CONFPATH", host.path());
     let output = run.output().expect("a shell");
     (output, path("asked").exists())
 }
@@ -71,9 +71,9 @@ fn only_the_primary_of_a_supply_has_machines_switched_off() {
         (None, false),
     ] {
         let (output, still_asked) = power_off(settings);
-        let said = String::from_utf8_lossy(&output.stdout);
+        let stdout = String::from_utf8_lossy(&output.stdout);
         assert!(output.status.success() && !still_asked, "{settings:?}: {output:?}");
-        assert_eq!(said.contains("upsmon -c fsd"), cut, "{settings:?}: {said}");
-        assert_eq!(said.contains("stays on"), !cut, "{settings:?}: {said}");
+        assert_eq!(stdout.contains("upsmon -c fsd"), cut, "{settings:?}: {stdout}");
+        assert_eq!(stdout.contains("stays on"), !cut, "{settings:?}: {stdout}");
     }
 }

@@ -2,28 +2,28 @@
 //! `UPDATE_GOLDENFILES=1` to regenerate them.
 
 use goldenscript::{Command, Runner};
-use okno_ops::power::{Action, Heard, PowerSection, PowerWatch, Reading, Silence, UpsSection};
+use okno_ops::power::{Action, PollError, PollOutcome, PowerPolicy, PowerSection, Reading, UpsSection};
 use std::{collections::BTreeMap, error::Error, fmt::Write as _};
 
 /// The start time of each script. It is far from zero, as in production.
 const BEGAN_MS: u64 = 1_000_000;
 
 struct Script {
-    watch: PowerWatch,
+    policy: PowerPolicy,
     now_ms: u64,
 }
 
 /// Creates a policy for UPSs named a, b, …, where `supplies` gives the power units that each one feeds.
-fn watch(supplies: &[u32], needs: u32) -> PowerWatch {
+fn policy(supplies: &[u32], needs: u32) -> PowerPolicy {
     let ups = supplies.iter().zip('a'..);
     let ups =
         ups.map(|(&supplies, name)| UpsSection { name: name.into(), supplies, ..UpsSection::default() });
-    PowerWatch::new(2, PowerSection { ups: ups.collect(), needs, ..PowerSection::default() }, BEGAN_MS)
+    PowerPolicy::new(2, PowerSection { ups: ups.collect(), needs, ..PowerSection::default() }, BEGAN_MS)
 }
 
 impl Default for Script {
     fn default() -> Self {
-        Self { watch: watch(&[1], 1), now_ms: BEGAN_MS }
+        Self { policy: policy(&[1], 1), now_ms: BEGAN_MS }
     }
 }
 
@@ -33,8 +33,8 @@ impl Script {
         let mut text = String::new();
         for action in actions {
             let _ = match action {
-                Action::Raise(c) => writeln!(text, "{at} s: + {}: {}", c.kind.name(), c.words.english),
-                Action::Clear(c) => writeln!(text, "{at} s: - {}: {}", c.kind.name(), c.words.english),
+                Action::Raise(c) => writeln!(text, "{at} s: + {}: {}", c.kind.name(), c.text.english),
+                Action::Clear(c) => writeln!(text, "{at} s: - {}: {}", c.kind.name(), c.text.english),
                 Action::Leave(words) => writeln!(text, "{at} s: LEAVE: {}", words.english),
             };
         }
@@ -50,9 +50,9 @@ impl Runner for Script {
             // `supplies N… [needs=M]`: restarts the policy with UPSs that feed N power units each.
             "supplies" => {
                 let needs = args.lookup_parse("needs")?.unwrap_or(1);
-                let worth: Vec<u32> =
+                let units: Vec<u32> =
                     args.rest_pos().iter().map(|arg| arg.parse()).collect::<Result<_, _>>()?;
-                *self = Self { watch: watch(&worth, needs), now_ms: BEGAN_MS };
+                *self = Self { policy: policy(&units, needs), now_ms: BEGAN_MS };
             }
             // These commands report one poll result per second, for one second unless `for` is given:
             //
@@ -60,7 +60,7 @@ impl Runner for Script {
             // - `silent stale|gone|unreachable [ups=a] [for=SECONDS]`
             "says" | "silent" => {
                 let ups: char = args.lookup_parse("ups")?.unwrap_or('a');
-                let place = usize::try_from(u32::from(ups) - u32::from('a'))?;
+                let index = usize::try_from(u32::from(ups) - u32::from('a'))?;
                 let seconds: u64 = args.lookup_parse("for")?.unwrap_or(1);
                 let mut variables = BTreeMap::new();
                 for (argument, name) in [("charge", "battery.charge"), ("runtime", "battery.runtime")] {
@@ -69,18 +69,18 @@ impl Runner for Script {
                     }
                 }
                 let words: Vec<String> = args.rest_pos().iter().map(|arg| arg.value.clone()).collect();
-                let heard = if command.name == "says" {
+                let outcome = if command.name == "says" {
                     variables.insert("ups.status".to_owned(), words.join(" "));
-                    Heard::Reading(Reading::of(&variables))
+                    PollOutcome::Reading(Reading::of(&variables))
                 } else {
-                    Heard::Silence(match words.first().map(String::as_str) {
-                        Some("stale") => Silence::Stale,
-                        Some("gone") => Silence::DriverGone,
-                        _ => Silence::Unreachable("connection refused".into()),
+                    PollOutcome::PollError(match words.first().map(String::as_str) {
+                        Some("stale") => PollError::Stale,
+                        Some("gone") => PollError::DriverGone,
+                        _ => PollError::Unreachable("connection refused".into()),
                     })
                 };
                 for _ in 0..seconds {
-                    let actions = self.watch.heard(place, heard.clone(), self.now_ms);
+                    let actions = self.policy.on_poll(index, outcome.clone(), self.now_ms);
                     out.push_str(&self.show(actions));
                     self.now_ms += 1_000;
                 }
@@ -88,11 +88,11 @@ impl Runner for Script {
             // `start [left]`: prints whether the node may start now.
             "start" => {
                 let left = args.next_pos().is_some();
-                let blocked = self.watch.start_blocked(left, self.now_ms);
+                let blocked = self.policy.start_blocked(left, self.now_ms);
                 out = blocked.map_or("may start\n".into(), |words| format!("{}\n", words.english));
             }
             "figures" => {
-                let _ = writeln!(out, "{:?}", self.watch.figures(self.now_ms));
+                let _ = writeln!(out, "{:?}", self.policy.metrics(self.now_ms));
             }
             other => return Err(format!("unknown command {other}").into()),
         }

@@ -2,7 +2,7 @@
 //! another endpoint after the last sequence number seen. The queue assigns these numbers, so they are valid
 //! on every node.
 
-use crate::{client::Client, error::CallError, resumable::Resumed};
+use crate::{client::Client, error::CallError, resumable::ResumableStream};
 use okno_proto::v1::{TicketRef, WatchBoardRequest, WatchBoardResponse};
 use std::collections::BTreeMap;
 
@@ -47,11 +47,11 @@ impl Board {
 
 /// A stream of board frames that survives the loss of a node. No frame is missed or repeated.
 #[derive(Debug)]
-pub struct BoardWatch(Resumed<WatchBoardRequest, WatchBoardResponse>);
+pub struct BoardWatch(ResumableStream<WatchBoardRequest, WatchBoardResponse>);
 
 impl BoardWatch {
     pub fn new(client: Client, request: WatchBoardRequest) -> Self {
-        Self(Resumed::new(client, PATH, request, |request, frame: &WatchBoardResponse| {
+        Self(ResumableStream::new(client, PATH, request, |request, frame: &WatchBoardResponse| {
             request.after = Some(frame.sequence);
         }))
     }
@@ -59,7 +59,7 @@ impl BoardWatch {
     /// Creates a watch that starts with the full board on every reconnection. Use it with an office server,
     /// whose sequence numbers differ from the cluster's while it is offline.
     pub fn afresh(client: Client, request: WatchBoardRequest) -> Self {
-        Self(Resumed::new(client, PATH, WatchBoardRequest { after: None, ..request }, |_, _| {}))
+        Self(ResumableStream::new(client, PATH, WatchBoardRequest { after: None, ..request }, |_, _| {}))
     }
 
     /// Returns the next frame; a frame without entries is a heartbeat. Fails if the cluster refuses the

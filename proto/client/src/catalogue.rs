@@ -55,30 +55,31 @@ pub fn of_file(kind: &str, table: &Table) -> Record {
 
 fn flat(table: Table) -> Record {
     let mut record = Record::new();
-    put(&mut record, String::new(), &Value::Table(table));
+    flatten_into(&mut record, String::new(), &Value::Table(table));
     record
 }
 
 /// Keys that identify a list item, so that inserting an item does not show all later ones as changed.
-const NAMES: [&str; 3] = ["code", "date", "from"];
+const ITEM_KEYS: [&str; 3] = ["code", "date", "from"];
 
-fn put(record: &mut Record, path: String, value: &Value) {
+fn flatten_into(record: &mut Record, path: String, value: &Value) {
     let under = |key: &str| if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") };
     match value {
         Value::Table(table) => {
             for (key, value) in table {
-                put(record, under(key), value);
+                flatten_into(record, under(key), value);
             }
         }
         Value::Array(items) if items.iter().any(Value::is_table) => {
             for (n, item) in items.iter().enumerate() {
-                let name = NAMES.iter().find_map(|name| item.get(*name)).map_or_else(|| n.to_string(), plain);
-                put(record, under(&name), item);
+                let name =
+                    ITEM_KEYS.iter().find_map(|name| item.get(*name)).map_or_else(|| n.to_string(), plain);
+                flatten_into(record, under(&name), item);
             }
         }
         Value::Array(items) => {
             let items: Vec<String> = items.iter().map(plain).collect();
-            put(record, path, &Value::String(items.join(", ")));
+            flatten_into(record, path, &Value::String(items.join(", ")));
         }
         value => {
             let text = plain(value);
@@ -102,34 +103,36 @@ fn table<const N: usize>(pairs: [(&str, Value); N]) -> Value {
     Value::Table(pairs.into_iter().map(|(key, value)| (key.to_owned(), value)).collect())
 }
 
-fn line(text: &str) -> Value {
+fn string_value(text: &str) -> Value {
     Value::String(text.to_owned())
 }
 
 fn text(text: Option<&v1::Text>) -> Value {
-    text.map_or(line(""), |text| table([("ru", line(&text.ru)), ("en", line(&text.en))]))
+    text.map_or(string_value(""), |text| {
+        table([("ru", string_value(&text.ru)), ("en", string_value(&text.en))])
+    })
 }
 
 /// Converts a protobuf enum name to its spelling in files: `DOCUMENT_NEED_WHEN_APPLIES` → `when_applies`.
-fn word(name: &str, prefix: &str) -> Value {
-    line(&name.trim_start_matches(prefix).to_lowercase())
+fn enum_value(name: &str, prefix: &str) -> Value {
+    string_value(&name.trim_start_matches(prefix).to_lowercase())
 }
 
 fn source(source: Option<&v1::Source>) -> Value {
-    source.map_or(line(""), |source| {
+    source.map_or(string_value(""), |source| {
         table([
-            ("act", line(&source.act)),
-            ("clause", line(&source.clause)),
-            ("checked", line(&source.checked_on)),
-            ("against", line(&source.against)),
+            ("act", string_value(&source.act)),
+            ("clause", string_value(&source.clause)),
+            ("checked", string_value(&source.checked_on)),
+            ("against", string_value(&source.against)),
             ("verified", Value::Boolean(source.verified)),
         ])
     })
 }
 
 fn term(term: Option<&v1::Term>, of: Option<&v1::Source>) -> Value {
-    term.map_or(line(""), |term| {
-        let kind = word(term.kind().as_str_name(), "DAY_KIND_");
+    term.map_or(string_value(""), |term| {
+        let kind = enum_value(term.kind().as_str_name(), "DAY_KIND_");
         table([("days", Value::Integer(term.days.into())), ("kind", kind), ("source", source(of))])
     })
 }
@@ -137,28 +140,28 @@ fn term(term: Option<&v1::Term>, of: Option<&v1::Source>) -> Value {
 pub fn of_service(service: &v1::Service) -> Record {
     let documents = service.documents.iter().map(|document| {
         table([
-            ("code", line(&document.code)),
+            ("code", string_value(&document.code)),
             ("name", text(document.name.as_ref())),
-            ("need", word(document.need().as_str_name(), "DOCUMENT_NEED_")),
-            ("form", word(document.presentation().as_str_name(), "DOCUMENT_PRESENTATION_")),
-            ("set", line(&document.set)),
+            ("need", enum_value(document.need().as_str_name(), "DOCUMENT_NEED_")),
+            ("form", enum_value(document.presentation().as_str_name(), "DOCUMENT_PRESENTATION_")),
+            ("set", string_value(&document.set)),
         ])
     });
     let suspensions = service.suspension_reasons.iter().map(|reason| {
         table([
-            ("code", line(&reason.code)),
+            ("code", string_value(&reason.code)),
             ("name", text(reason.name.as_ref())),
             ("longest", term(reason.longest.as_ref(), None)),
             ("source", source(reason.source.as_ref())),
         ])
     });
-    let receivers = service.receivers().map(|kind| word(kind.as_str_name(), "RECEIVER_KIND_"));
+    let receivers = service.receivers().map(|kind| enum_value(kind.as_str_name(), "RECEIVER_KIND_"));
     let storage = service.storage.as_ref();
     let record = table([
-        ("code", line(&service.code)),
+        ("code", string_value(&service.code)),
         ("name", text(service.name.as_ref())),
-        ("authority", line(service.authority.as_ref().map_or("", |authority| &authority.code))),
-        ("group", line(&service.ticket_group)),
+        ("authority", string_value(service.authority.as_ref().map_or("", |authority| &authority.code))),
+        ("group", string_value(&service.ticket_group)),
         ("active", Value::Boolean(service.active)),
         ("execution", term(service.execution.as_ref(), None)),
         ("source", source(service.source.as_ref())),
@@ -181,7 +184,7 @@ pub fn of_service(service: &v1::Service) -> Record {
 
 pub fn of_authority(authority: &v1::Authority) -> Record {
     let record = table([
-        ("code", line(&authority.code)),
+        ("code", string_value(&authority.code)),
         ("name", text(authority.name.as_ref())),
         ("short", text(authority.short_name.as_ref())),
     ]);
@@ -189,17 +192,22 @@ pub fn of_authority(authority: &v1::Authority) -> Record {
 }
 
 pub fn of_calendar(calendar: &v1::Calendar) -> Record {
-    let holidays =
-        calendar.holidays.iter().map(|day| table([("date", line(&day.date)), ("name", line(&day.name))]));
-    let moved = calendar.moved.iter().map(|day| table([("from", line(&day.from)), ("to", line(&day.to))]));
+    let holidays = calendar
+        .holidays
+        .iter()
+        .map(|day| table([("date", string_value(&day.date)), ("name", string_value(&day.name))]));
+    let moved = calendar
+        .moved
+        .iter()
+        .map(|day| table([("from", string_value(&day.from)), ("to", string_value(&day.to))]));
     let record = table([
         ("year", Value::Integer(calendar.year.into())),
-        ("region", line(&calendar.region)),
-        ("provisional", line(&calendar.provisional)),
+        ("region", string_value(&calendar.region)),
+        ("provisional", string_value(&calendar.provisional)),
         ("source", source(calendar.source.as_ref())),
         ("holidays", Value::Array(holidays.collect())),
         ("moved", Value::Array(moved.collect())),
-        ("short", Value::Array(calendar.short_days.iter().map(|day| line(day)).collect())),
+        ("short", Value::Array(calendar.short_days.iter().map(|day| string_value(day)).collect())),
     ]);
     flat(Table::try_from(record).unwrap_or_default())
 }

@@ -113,7 +113,7 @@ struct Inner {
     settings: Settings,
     endpoints: Vec<Endpoint>,
     /// Health and leadership of the endpoints, indexed like `endpoints`.
-    known: Endpoints,
+    health: Endpoints,
     began: Instant,
 }
 
@@ -187,8 +187,8 @@ impl Client {
     }
 
     fn of(settings: Settings, endpoints: Vec<Endpoint>) -> Self {
-        let known = Endpoints::new(endpoints.len(), settings.start, settings.route);
-        let inner = Arc::new(Inner { settings, endpoints, known, began: Instant::now() });
+        let health = Endpoints::new(endpoints.len(), settings.start, settings.route);
+        let inner = Arc::new(Inner { settings, endpoints, health, began: Instant::now() });
         Self { inner, on_behalf: None }
     }
 
@@ -209,12 +209,12 @@ impl Client {
 
     /// Returns the index of a node's endpoint, known once the node has responded there.
     pub fn endpoint_of(&self, node: u64) -> Option<usize> {
-        self.inner.known.of_node(node)
+        self.inner.health.of_node(node)
     }
 
     /// Returns the id of the last known leader.
     pub fn leader(&self) -> Option<u64> {
-        self.inner.known.leader()
+        self.inner.health.leader()
     }
 
     /// Queries the status of every endpoint and returns the index of the leader's, if the leader is among
@@ -234,7 +234,7 @@ impl Client {
             .filter(|(_, leader)| *leader != 0)
             .max();
         if let Some((_, leader)) = latest {
-            self.inner.known.set_leader(leader);
+            self.inner.health.set_leader(leader);
         }
         self.endpoint_of(self.leader()?)
     }
@@ -257,8 +257,9 @@ impl Client {
                 meta.request_id = crate::new_request_id().to_string();
             }
             if meta.workstation.is_empty() {
-                let told = self.on_behalf.as_ref().map(|of| &of.workstation).filter(|name| !name.is_empty());
-                meta.workstation.clone_from(told.unwrap_or(&self.inner.settings.workstation));
+                let delegated =
+                    self.on_behalf.as_ref().map(|of| &of.workstation).filter(|name| !name.is_empty());
+                meta.workstation.clone_from(delegated.unwrap_or(&self.inner.settings.workstation));
             }
             first_attempt = meta.attempt.max(1);
         }
@@ -269,25 +270,25 @@ impl Client {
                 Problem::local(Code::OutOfRange, "MESSAGE_TOO_LARGE", text),
             ));
         }
-        let known = &self.inner.known;
-        let on_its_way = Duration::from_millis(request.encoded_len() as u64 * 1_000 / SLOWEST_LINK);
+        let health = &self.inner.health;
+        let transfer_time = Duration::from_millis(request.encoded_len() as u64 * 1_000 / SLOWEST_LINK);
         let limits = Limits {
             deadline: self.now().saturating_add(options.deadline.unwrap_or(self.inner.settings.deadline)),
-            attempt_timeout: self.inner.settings.attempt_timeout + on_its_way,
+            attempt_timeout: self.inner.settings.attempt_timeout + transfer_time,
             endpoint: options.endpoint,
             once: options.once,
         };
-        let mut course = Course::new(limits, first_attempt, None);
-        if C::EFFECT == Effect::Mutates && on_its_way < SMALL_WITHIN {
-            course = course.of_change();
+        let mut retry = Course::new(limits, first_attempt, None);
+        if C::EFFECT == Effect::Mutates && transfer_time < SMALL_WITHIN {
+            retry = retry.of_change();
         }
-        while let Some(attempt) = course.begin(known, self.now()) {
+        while let Some(attempt) = retry.begin(health, self.now()) {
             let index = attempt.endpoint;
             if let Some(meta) = request.request_meta() {
                 meta.attempt = attempt.number;
             }
             let status = match self.attempt(attempt, &request).await {
-                Ok(response) => return Ok(Answer { response, attempts: course.attempts(), endpoint: index }),
+                Ok(response) => return Ok(Answer { response, attempts: retry.attempts(), endpoint: index }),
                 Err(status) => status,
             };
             self.learn(index, status.metadata(), Hints::default());
@@ -295,26 +296,26 @@ impl Client {
             tracing::debug!(
                 method = C::PATH,
                 endpoint = index,
-                attempt = course.attempts(),
+                attempt = retry.attempts(),
                 class = reading.class.name(),
                 reason = reading.problem.reason,
                 "attempt failed"
             );
-            match course.failed(reading, known, self.now()) {
+            match retry.failed(reading, health, self.now()) {
                 Next::Again(pause) if pause.is_zero() => {}
                 Next::Again(pause) => tokio::time::sleep(pause).await,
                 Next::Over => break,
             }
         }
         let id = request.request_meta().and_then(|meta| Uuid::parse_str(&meta.request_id).ok());
-        Err(course.error(id))
+        Err(retry.error(id))
     }
 
     async fn attempt<C: Call>(&self, attempt: Attempt, request: &C) -> Result<C::Response, Status> {
         let endpoint = &self.inner.endpoints[attempt.endpoint];
         let mut message = Request::new(request.clone());
         message.set_timeout(attempt.timeout);
-        self.decorate(message.metadata_mut());
+        self.add_metadata(message.metadata_mut());
         let mut grpc = self.grpc(endpoint);
         let call = async {
             grpc.ready().await.map_err(|error| not_sent(&error.to_string()))?;
@@ -327,8 +328,8 @@ impl Client {
         let begins_within = (attempt.patience + CONNECT_TIMEOUT).min(attempt.whole);
         let response = tokio::time::timeout(begins_within, call)
             .await
-            .map_err(|_| silent())?
-            .map_err(|status| if ran_out(&status) { silent() } else { status })?;
+            .map_err(|_| timed_out())?
+            .map_err(|status| if is_channel_timeout(&status) { timed_out() } else { status })?;
         let (metadata, mut body, _) = response.into_parts();
         let whole = async {
             let message = body.message().await?;
@@ -336,7 +337,7 @@ impl Client {
             body.trailers().await?;
             message.ok_or_else(|| Status::internal("the answer is empty"))
         };
-        let message = tokio::time::timeout_at(over, whole).await.map_err(|_| silent())??;
+        let message = tokio::time::timeout_at(over, whole).await.map_err(|_| timed_out())??;
         self.learn(attempt.endpoint, &metadata, C::hints(&message));
         Ok(message)
     }
@@ -347,7 +348,7 @@ impl Client {
             .max_encoding_message_size(MAX_MESSAGE)
     }
 
-    fn decorate(&self, metadata: &mut MetadataMap) {
+    fn add_metadata(&self, metadata: &mut MetadataMap) {
         let mut put = |name: &'static str, value: &str| {
             if let Some(value) =
                 Some(value).filter(|value| !value.is_empty()).and_then(|value| value.parse().ok())
@@ -376,7 +377,7 @@ impl Client {
     {
         let index = endpoint.unwrap_or_else(|| self.pick());
         let mut message = Request::new(request);
-        self.decorate(message.metadata_mut());
+        self.add_metadata(message.metadata_mut());
         let mut grpc = self.grpc(&self.inner.endpoints[index]);
         let call = async {
             grpc.ready().await.map_err(|error| not_sent(&error.to_string()))?;
@@ -394,7 +395,7 @@ impl Client {
     ) -> Result<Streaming<R>, Status> {
         match tokio::time::timeout(self.inner.settings.attempt_timeout, call)
             .await
-            .unwrap_or_else(|_| Err(silent()))
+            .unwrap_or_else(|_| Err(timed_out()))
         {
             Ok(response) => {
                 self.learn(index, response.metadata(), Hints::default());
@@ -465,7 +466,7 @@ impl Client {
     where
         S: futures::Stream<Item = AttachRequest> + Send + 'static,
     {
-        self.both_ways(endpoint, "/okno.v1.WorkstationService/Attach", outbound).await
+        self.bidi_stream(endpoint, "/okno.v1.WorkstationService/Attach", outbound).await
     }
 
     /// Attaches a connector to the given node (or any that responds). The client receives messages and sends
@@ -478,11 +479,11 @@ impl Client {
     where
         S: futures::Stream<Item = AttachConnectorRequest> + Send + 'static,
     {
-        self.both_ways(endpoint, "/okno.v1.Connectors/AttachConnector", outbound).await
+        self.bidi_stream(endpoint, "/okno.v1.Connectors/AttachConnector", outbound).await
     }
 
     /// Opens a bidirectional stream.
-    async fn both_ways<U, D, S>(
+    async fn bidi_stream<U, D, S>(
         &self,
         endpoint: Option<usize>,
         path: &'static str,
@@ -495,7 +496,7 @@ impl Client {
     {
         let index = endpoint.unwrap_or_else(|| self.pick());
         let mut message = Request::new(outbound);
-        self.decorate(message.metadata_mut());
+        self.add_metadata(message.metadata_mut());
         let mut grpc = self.grpc(&self.inner.endpoints[index]);
         let path = PathAndQuery::from_static(path);
         let call = async {
@@ -509,12 +510,12 @@ impl Client {
     pub(crate) fn fail_over(&self, index: usize, status: &Status) {
         self.learn(index, status.metadata(), Hints::default());
         let reading = classify(status, Effect::Reads);
-        let known = &self.inner.known;
-        if reading.authentic { known.leave(index) } else { known.mark_down(index, self.now()) }
+        let health = &self.inner.health;
+        if reading.authentic { health.leave(index) } else { health.mark_down(index, self.now()) }
     }
 
     fn pick(&self) -> usize {
-        self.inner.known.pick(self.now())
+        self.inner.health.pick(self.now())
     }
 
     /// Returns the time elapsed since the client was created.
@@ -527,7 +528,7 @@ impl Client {
             |name: &str| metadata.get(name).and_then(|v| v.to_str().ok()).and_then(|v| v.parse::<u64>().ok());
         let node = number(metadata::SERVED_BY).unwrap_or(hints.served_by);
         let leader = number(metadata::LEADER).unwrap_or(hints.leader);
-        self.inner.known.learn(index, node, leader);
+        self.inner.health.learn(index, node, leader);
     }
 }
 
@@ -539,12 +540,12 @@ fn not_sent(message: &str) -> Status {
 }
 
 /// Builds the status for a timed-out attempt, which the node may or may not have received.
-fn silent() -> Status {
+fn timed_out() -> Status {
     Status::deadline_exceeded("the node did not answer in time")
 }
 
 /// Returns true if the channel's own timer ended the attempt.
-fn ran_out(status: &Status) -> bool {
+fn is_channel_timeout(status: &Status) -> bool {
     let mut cause = status.source();
     while let Some(error) = cause {
         if error.is::<TimeoutExpired>() {

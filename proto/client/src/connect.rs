@@ -3,10 +3,10 @@
 
 use crate::{
     error::SetupError,
-    trust_error::{Mistrust, explain},
+    trust_error::{TrustError, explain},
 };
 use hyper_util::rt::TokioIo;
-use okno_pki::{Remark, Role, files, now, pair, provider, remarks};
+use okno_pki::{Diagnostic, Role, diagnostics, files, now, pair, provider};
 use okno_proto::address::{Address, AddressError};
 use rustls::{ClientConfig, RootCertStore, sign::SingleCertAndKey};
 use rustls_pki_types::{CertificateDer, ServerName};
@@ -61,11 +61,11 @@ impl TlsFiles {
 
     /// Returns warnings about the client's certificate and key, so that they can be fixed before nodes refuse
     /// them. Each warning names its file.
-    pub fn remarks(&self) -> Vec<Remark> {
+    pub fn remarks(&self) -> Vec<Diagnostic> {
         let chain = files::read(&self.cert).ok().and_then(|bytes| files::certificates(&bytes).ok());
-        let of_chain = chain.map_or_else(Vec::new, |chain| remarks(&chain, Role::Client, now()));
+        let of_chain = chain.map_or_else(Vec::new, |chain| diagnostics(&chain, Role::Client, now()));
         let of_chain = of_chain.into_iter().map(|remark| remark.of(&self.cert));
-        of_chain.chain(files::rights(&self.key)).collect()
+        of_chain.chain(files::check_permissions(&self.key)).collect()
     }
 }
 
@@ -159,7 +159,7 @@ impl Connector {
         if clusters.is_empty() || clusters.iter().any(|name| **name == *self.cluster) {
             return Ok(());
         }
-        Err(Mistrust::foreign(&self.address, &clusters.join(", "), &self.cluster))
+        Err(TrustError::foreign(&self.address, &clusters.join(", "), &self.cluster))
     }
 }
 

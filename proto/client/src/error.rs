@@ -1,7 +1,7 @@
 //! The errors of a call (docs/contributor/rules.md, "three honest outcomes") and how they are derived from a
 //! gRPC status.
 
-use crate::trust_error::Mistrust;
+use crate::trust_error::TrustError;
 use okno_proto::calls::Effect;
 use std::{collections::BTreeMap, error::Error as StdError, fmt, path::PathBuf, time::Duration};
 use tonic::{Code, Status};
@@ -169,8 +169,8 @@ impl Reading {
     /// Only the cluster can guarantee that nothing happened. A bare UNAVAILABLE may come from a connection
     /// that broke after the request was sent, so for a mutating call the outcome is unknown. A failed connect
     /// is the exception.
-    pub fn new(problem: Problem, said: Said, effect: Effect) -> Self {
-        let class = match (said, problem.code) {
+    pub fn new(problem: Problem, origin: Said, effect: Effect) -> Self {
+        let class = match (origin, problem.code) {
             (Said::ByNode, Code::Unavailable | Code::ResourceExhausted) | (Said::Unsent, _) => {
                 Class::NotApplied
             }
@@ -197,9 +197,9 @@ impl Reading {
         // A read has no effect that could be unknown.
         let class =
             if class == Class::Unknown && effect == Effect::Reads { Class::NotApplied } else { class };
-        let authentic = said == Said::ByNode;
+        let authentic = origin == Said::ByNode;
         let closed = authentic && class == Class::NotApplied && CLOSED.contains(&problem.reason.as_str());
-        Self { class, problem, authentic, unreachable: said == Said::Unsent, closed, mistrust: false }
+        Self { class, problem, authentic, unreachable: origin == Said::Unsent, closed, mistrust: false }
     }
 }
 
@@ -207,13 +207,13 @@ impl Reading {
 pub fn classify(status: &Status, effect: Effect) -> Reading {
     let details = status.get_error_details();
     let info = details.error_info().filter(|info| info.domain == okno_proto::metadata::ERROR_DOMAIN);
-    let said = match info {
+    let origin = match info {
         Some(_) => Said::ByNode,
         None if is_connect_error(status) => Said::Unsent,
         None => Said::Between,
     };
-    let mistrust = status.source().and_then(Mistrust::behind);
-    let reason = match (info, said) {
+    let mistrust = status.source().and_then(TrustError::behind);
+    let reason = match (info, origin) {
         (Some(info), _) => info.reason.clone(),
         (None, Said::Unsent) => mistrust.map_or("UNREACHABLE", |found| found.reason).to_owned(),
         (None, _) => format!("GRPC_{}", code_name(status.code())),
@@ -235,7 +235,7 @@ pub fn classify(status: &Status, effect: Effect) -> Reading {
         request_id: None,
         attempts: 0,
     };
-    let reading = Reading { mistrust: mistrust.is_some(), ..Reading::new(problem, said, effect) };
+    let reading = Reading { mistrust: mistrust.is_some(), ..Reading::new(problem, origin, effect) };
     match mistrust {
         Some(found) if found.refused => {
             let problem = Problem { code: Code::Unauthenticated, ..reading.problem };

@@ -4,7 +4,7 @@
 use crate::{
     client::{CallOptions, Client},
     error::{CallError, Class, Problem},
-    resumable::Resumed,
+    resumable::ResumableStream,
 };
 use okno_proto::v1::{
     FileRef, FinishUploadRequest, GetFileContentRequest, GetFileContentResponse, Upload, UploadPieceRequest,
@@ -27,7 +27,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 /// A download in progress, read piece by piece.
 #[derive(Debug)]
 pub struct FileContent {
-    stream: Resumed<GetFileContentRequest, GetFileContentResponse>,
+    stream: ResumableStream<GetFileContentRequest, GetFileContentResponse>,
     file: FileRef,
     end: u64,
 }
@@ -87,7 +87,7 @@ impl Client {
         mut progress: impl FnMut(u64),
     ) -> Result<FileRef, CallError> {
         let finish = FinishUploadRequest { meta: None, upload: Some(upload.clone()), sha256: sha256.into() };
-        let (mut furthest, mut moved, mut whole_since) = (0, Instant::now(), None);
+        let (mut furthest, mut last_progress, mut whole_since) = (0, Instant::now(), None);
         let (mut endpoint, mut received, mut piece) = (None, 0, 4 * PIECE_MIN);
         loop {
             let began = Instant::now();
@@ -113,8 +113,8 @@ impl Client {
                             piece = if slow { piece / 2 } else { piece * 2 }.clamp(PIECE_MIN, PIECE_MAX);
                         }
                         if now > furthest || (endpoint.is_some() && now > received && now < furthest) {
-                            (furthest, moved) = (furthest.max(now), Instant::now());
-                        } else if moved.elapsed() > 2 * self.settings().deadline {
+                            (furthest, last_progress) = (furthest.max(now), Instant::now());
+                        } else if last_progress.elapsed() > 2 * self.settings().deadline {
                             let problem =
                                 Problem::local(Code::Unavailable, "FILES_UNAVAILABLE", "no piece is taken");
                             return Err(CallError::new(Class::NotApplied, problem));
@@ -130,17 +130,17 @@ impl Client {
             };
             match error.reason() {
                 "FILE_IN_WORK" if whole_since.get_or_insert(began).elapsed() < WORK_MAX => {
-                    moved = Instant::now()
+                    last_progress = Instant::now()
                 }
-                _ if moved.elapsed() > self.settings().deadline => return Err(error),
+                _ if last_progress.elapsed() > self.settings().deadline => return Err(error),
                 "UPLOAD_INCOMPLETE" => received = 0,
                 _ if error.class() == Class::Refused => return Err(error),
                 // Another node would fail in the same way, and has none of the bytes.
                 "FILE_NO_QUORUM" | "NO_LEADER" | "OVERLOADED" | "OUTCOME_UNKNOWN" => {}
                 _ => {
                     // Probe the same node first, in case it is only slow.
-                    let ask = UploadPieceRequest { upload: Some(upload.clone()), ..Default::default() };
-                    if self.call_with(ask, options).await.is_err() {
+                    let probe = UploadPieceRequest { upload: Some(upload.clone()), ..Default::default() };
+                    if self.call_with(probe, options).await.is_err() {
                         (endpoint, received) = (None, 0);
                     }
                 }
@@ -152,11 +152,12 @@ impl Client {
     /// Begins to read a file, or a range of it.
     pub async fn file_content(&self, request: GetFileContentRequest) -> Result<FileContent, CallError> {
         let (offset, length) = (request.offset, request.length);
-        let behind = |request: &mut GetFileContentRequest, piece: &GetFileContentResponse| {
+        let advance = |request: &mut GetFileContentRequest, piece: &GetFileContentResponse| {
             request.offset += piece.data.len() as u64;
             request.length = request.length.saturating_sub(piece.data.len() as u64);
         };
-        let mut stream = Resumed::new(self.clone(), "/okno.v1.FileService/GetFileContent", request, behind);
+        let mut stream =
+            ResumableStream::new(self.clone(), "/okno.v1.FileService/GetFileContent", request, advance);
         let file = stream.next().await?.file.unwrap_or_default();
         let end = if length == 0 { file.size } else { file.size.min(offset.saturating_add(length)) };
         Ok(FileContent { stream, file, end })

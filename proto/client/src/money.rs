@@ -3,21 +3,21 @@
 /// Formats kopecks as roubles with non-breaking spaces: 130,000 becomes `1 300,00 руб.`.
 pub fn roubles(kopecks: i64) -> String {
     let whole = (kopecks / 100).unsigned_abs().to_string();
-    let mut told = String::from(if kopecks < 0 { "−" } else { "" });
+    let mut text = String::from(if kopecks < 0 { "−" } else { "" });
     for (place, digit) in whole.chars().enumerate() {
         if place > 0 && (whole.len() - place).is_multiple_of(3) {
-            told.push('\u{A0}');
+            text.push('\u{A0}');
         }
-        told.push(digit);
+        text.push(digit);
     }
-    format!("{told},{:02}\u{A0}руб.", (kopecks % 100).unsigned_abs())
+    format!("{text},{:02}\u{A0}руб.", (kopecks % 100).unsigned_abs())
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
     fn sums_are_grouped_and_keep_their_kopecks() {
-        let told = [5, -50, 30_000, 123_456_789].map(|sum| super::roubles(sum).replace('\u{A0}', " "));
-        assert_eq!(told, ["0,05 руб.", "−0,50 руб.", "300,00 руб.", "1 234 567,89 руб."]);
+        let text = [5, -50, 30_000, 123_456_789].map(|sum| super::roubles(sum).replace('\u{A0}', " "));
+        assert_eq!(text, ["0,05 руб.", "−0,50 руб.", "300,00 руб.", "1 234 567,89 руб."]);
     }
 }

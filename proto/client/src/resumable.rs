@@ -15,22 +15,22 @@ const SILENCE_MAX: Duration = Duration::from_secs(20);
 const REOPEN_PAUSE: Duration = Duration::from_millis(250);
 
 #[derive(Debug)]
-pub(crate) struct Resumed<Q, R> {
+pub(crate) struct ResumableStream<Q, R> {
     client: Client,
     path: &'static str,
     pub request: Q,
     /// Updates the request so that a reopened stream resumes after the given response.
-    behind: fn(&mut Q, &R),
+    advance: fn(&mut Q, &R),
     stream: Option<(usize, Streaming<R>)>,
 }
 
-impl<Q, R> Resumed<Q, R>
+impl<Q, R> ResumableStream<Q, R>
 where
     Q: prost::Message + Clone + 'static,
     R: prost::Message + Default + 'static,
 {
-    pub fn new(client: Client, path: &'static str, request: Q, behind: fn(&mut Q, &R)) -> Self {
-        Self { client, path, request, behind, stream: None }
+    pub fn new(client: Client, path: &'static str, request: Q, advance: fn(&mut Q, &R)) -> Self {
+        Self { client, path, request, advance, stream: None }
     }
 
     /// Returns the next response. Fails if the cluster refuses the stream, or if no node resumes it within
@@ -54,7 +54,7 @@ where
             };
             let status = match tokio::time::timeout(SILENCE_MAX, stream.message()).await {
                 Ok(Ok(Some(response))) => {
-                    (self.behind)(&mut self.request, &response);
+                    (self.advance)(&mut self.request, &response);
                     return Ok(response);
                 }
                 Ok(Ok(None)) => Status::unavailable("the node closed the stream"),

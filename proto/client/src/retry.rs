@@ -38,10 +38,10 @@ const DOWN_FOR: Duration = Duration::from_secs(1);
 const FOLLOW_AFTER: u64 = 16;
 /// How long a client stays with its usual endpoint after a direct call to the leader failed. A follower may
 /// reach the leader when the client cannot.
-const FOLLOW_REST: Duration = Duration::from_secs(30);
+const FOLLOW_COOLDOWN: Duration = Duration::from_secs(30);
 /// A direct call to the leader gets the attempt timeout divided by this, about one election, so that an
 /// unresponsive leader costs no more time than it would through a follower.
-const FOLLOW_PART: u32 = 3;
+const FOLLOW_DIVISOR: u32 = 3;
 /// Extra time that the client waits past a timeout. A live server reports the timeout itself; this only cuts
 /// off a dead one.
 const DEADLINE_GRACE: Duration = Duration::from_millis(150);
@@ -136,14 +136,14 @@ impl Endpoints {
     }
 
     /// Returns the leader's endpoint, unless it is marked down.
-    fn leading(&self, now: Duration) -> Option<usize> {
+    fn live_leader(&self, now: Duration) -> Option<usize> {
         self.of_node(self.leader()?).filter(|index| !self.is_down(*index, now))
     }
 
     /// Chooses the endpoint for the next attempt.
     pub fn pick(&self, now: Duration) -> usize {
         if self.route == Route::Leader
-            && let Some(index) = self.leading(now)
+            && let Some(index) = self.live_leader(now)
         {
             return index;
         }
@@ -164,8 +164,8 @@ impl Endpoints {
         }
         // Endpoints that have failed are tried last.
         let unknown = || {
-            let unknown = self.places.iter().enumerate().filter(|(_, place)| place.node.load(Relaxed) == 0);
-            unknown.min_by_key(|(_, place)| place.down_until.load(Relaxed)).map(|(index, _)| index)
+            let unknown = self.places.iter().enumerate().filter(|(_, state)| state.node.load(Relaxed) == 0);
+            unknown.min_by_key(|(_, state)| state.down_until.load(Relaxed)).map(|(index, _)| index)
         };
         let index = self.of_node(self.leader()?).or_else(unknown)?;
         (index != usual && !self.is_down(index, now)).then_some(index)
@@ -303,7 +303,7 @@ impl Course {
         let detour = self.detour.then(|| endpoints.detour(self.endpoint, now)).flatten();
         self.detour = detour.is_some();
         if let Some(leader) = detour {
-            (self.endpoint, timeout) = (leader, timeout.min(self.limits.attempt_timeout / FOLLOW_PART));
+            (self.endpoint, timeout) = (leader, timeout.min(self.limits.attempt_timeout / FOLLOW_DIVISOR));
         }
         Some(Attempt {
             endpoint: self.endpoint,
@@ -318,24 +318,24 @@ impl Course {
     /// next step.
     pub fn failed(&mut self, reading: Reading, endpoints: &Endpoints, now: Duration) -> Next {
         let index = self.endpoint;
-        let away = reading.unreachable || reading.closed;
+        let unavailable = reading.unreachable || reading.closed;
         if std::mem::take(&mut self.detour) && reading.class != Class::Refused {
-            endpoints.follow_from.store(micros(now + FOLLOW_REST), Relaxed);
+            endpoints.follow_from.store(micros(now + FOLLOW_COOLDOWN), Relaxed);
         }
-        if away || !reading.authentic {
+        if unavailable || !reading.authentic {
             endpoints.mark_down(index, now);
         } else if reading.class != Class::Refused && reading.problem.code != Code::ResourceExhausted {
             // This node may be cut off from the leader, so try another. Overload affects the whole cluster.
             endpoints.leave(index);
         }
-        self.away_in_a_row = if away { self.away_in_a_row + 1 } else { 0 };
+        self.away_in_a_row = if unavailable { self.away_in_a_row + 1 } else { 0 };
         let retry_after = reading.problem.retry_after.unwrap_or_default().min(RETRY_AFTER_MAX);
         let mistrust = reading.mistrust;
         // One node may have stale certificate files, but if all reject the certificate, waiting will not
         // help.
         let over = (self.settle(reading) && !mistrust) || self.limits.once;
-        let all_asked = self.limits.endpoint.is_some() || self.away_in_a_row >= endpoints.places.len();
-        if over || (mistrust && all_asked) {
+        let all_tried = self.limits.endpoint.is_some() || self.away_in_a_row >= endpoints.places.len();
+        if over || (mistrust && all_tried) {
             return Next::Over;
         }
         if self.limits.endpoint.is_none() {
@@ -343,7 +343,7 @@ impl Course {
             // shorter timeout.
             if !self.followed_hint
                 && endpoints.changes.load(Relaxed) <= FOLLOW_AFTER
-                && let Some(leader) = endpoints.leading(now).filter(|leader| *leader != index)
+                && let Some(leader) = endpoints.live_leader(now).filter(|leader| *leader != index)
             {
                 endpoints.current.store(leader, Relaxed);
                 self.followed_hint = true;
@@ -360,13 +360,13 @@ impl Course {
 
     /// Records how an attempt ended; true: the call is over.
     fn settle(&mut self, reading: Reading) -> bool {
-        let judged = reading.is_judged();
+        let evaluated = reading.is_judged();
         let Reading { class, problem, authentic, .. } = reading;
         match class {
             Class::Refused => {
                 let in_doubt = self.doubtful || self.doubt.is_some();
                 // For an expired id, the cluster cannot tell what earlier attempts did.
-                let settles = judged && problem.reason != REQUEST_ID_EXPIRED;
+                let settles = evaluated && problem.reason != REQUEST_ID_EXPIRED;
                 let class = if in_doubt && !settles { Class::Unknown } else { Class::Refused };
                 if class == Class::Refused {
                     self.doubt = None;
@@ -401,7 +401,9 @@ impl Course {
         let class = if in_doubt && class == Class::NotApplied { Class::Unknown } else { class };
         let problem = match (class, &self.doubt) {
             // Report the first unknown outcome, unless the id has since expired, which is more informative.
-            (Class::Unknown, Some(doubt)) if last.reason != REQUEST_ID_EXPIRED => doubt.clone(),
+            (Class::Unknown, Some(first_unknown)) if last.reason != REQUEST_ID_EXPIRED => {
+                first_unknown.clone()
+            }
             _ => last,
         };
         CallError::new(class, Problem { request_id, attempts: self.attempts, ..problem })
@@ -422,9 +424,9 @@ mod tests {
         Course::new(limits, 1, Some(7))
     }
 
-    fn reading(code: Code, reason: &str, retry_after: Duration, said: Said) -> Reading {
+    fn reading(code: Code, reason: &str, retry_after: Duration, origin: Said) -> Reading {
         let problem = Problem { retry_after: Some(retry_after), ..Problem::local(code, reason, "") };
-        Reading::new(problem, said, Effect::Mutates)
+        Reading::new(problem, origin, Effect::Mutates)
     }
 
     #[test]

@@ -1,14 +1,14 @@
 //! Turns certificate errors of a TLS handshake into messages that tell an operator what to fix.
 
 use crate::connect::TlsFiles;
-use okno_pki::{Validity, files, moment, now};
+use okno_pki::{Validity, files, format_time, now};
 use rustls::{AlertDescription as Alert, CertificateError, Error as TlsError};
 use std::{error::Error, io, path::Path};
 
 /// One side does not accept the other's certificate. Waiting does not help; another node may have newer files.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text}")]
-pub(crate) struct Mistrust {
+pub(crate) struct TrustError {
     pub reason: &'static str,
     /// True if the node rejects this client; false if the client rejects the node.
     pub refused: bool,
@@ -18,7 +18,7 @@ pub(crate) struct Mistrust {
 /// Reason code for an untrusted node, which the caller treats as unreachable.
 const UNREACHABLE: &str = "UNREACHABLE";
 
-impl Mistrust {
+impl TrustError {
     fn of_node(text: String) -> Self {
         Self { reason: UNREACHABLE, refused: false, text }
     }
@@ -59,10 +59,10 @@ pub(crate) fn explain(error: io::Error, address: &str, own: &TlsFiles) -> io::Er
 
 /// Explains the TLS alert with which a node rejected the client's certificate. An alert carries only a code,
 /// with no details.
-fn refused(alert: Alert, own: &Path) -> Option<Mistrust> {
+fn refused(alert: Alert, own: &Path) -> Option<TrustError> {
     let (reason, why) = match alert {
         Alert::CertificateRevoked => ("CERTIFICATE_REVOKED", "revoked".to_owned()),
-        Alert::CertificateExpired => ("CERTIFICATE_EXPIRED", out_of_time(own)),
+        Alert::CertificateExpired => ("CERTIFICATE_EXPIRED", explain_expiry(own)),
         Alert::UnknownCA | Alert::DecryptError | Alert::BadCertificate => {
             ("CERTIFICATE_UNTRUSTED", "issued by no authority that it accepts from clients".to_owned())
         }
@@ -77,11 +77,11 @@ fn refused(alert: Alert, own: &Path) -> Option<Mistrust> {
         _ => return None,
     };
     let text = format!("the node refuses this certificate: {why} ({})", own.display());
-    Some(Mistrust { reason, refused: true, text })
+    Some(TrustError { reason, refused: true, text })
 }
 
 /// Explains the "expired" alert, which also means "not valid yet" and is based on the node's clock.
-fn out_of_time(own: &Path) -> String {
+fn explain_expiry(own: &Path) -> String {
     let chain = files::read(own).ok().and_then(|bytes| files::certificates(&bytes).ok());
     let Some(validity) = chain.as_ref().and_then(|chain| Validity::of(&chain[0])) else {
         return "expired".to_owned();
@@ -89,7 +89,7 @@ fn out_of_time(own: &Path) -> String {
     let now = now();
     validity.fault(now).map_or_else(
         || {
-            let (begins, ends, now) = (moment(validity.begins), moment(validity.ends), moment(now));
+            let (begins, ends, now) = (format_time(validity.begins), format_time(validity.ends), format_time(now));
             format!(
                 "expired by the node's clock, though it is valid from {begins} to {ends} and it is {now} here: compare the clocks"
             )
@@ -99,9 +99,9 @@ fn out_of_time(own: &Path) -> String {
 }
 
 /// Explains why the client rejects the node's certificate.
-fn distrusted(fault: &CertificateError, address: &str, ca: &Path) -> Mistrust {
+fn distrusted(fault: &CertificateError, address: &str, ca: &Path) -> TrustError {
     let seconds =
-        |time: &rustls_pki_types::UnixTime| moment(i64::try_from(time.as_secs()).unwrap_or(i64::MAX));
+        |time: &rustls_pki_types::UnixTime| format_time(i64::try_from(time.as_secs()).unwrap_or(i64::MAX));
     let why = match fault {
         CertificateError::ExpiredContext { time, not_after } => format!(
             "ended on {}, and this machine's clock says {}: if the clock is right, the node needs a new one",
@@ -124,5 +124,5 @@ fn distrusted(fault: &CertificateError, address: &str, ca: &Path) -> Mistrust {
         }
         other => format!("is not accepted: {other}"),
     };
-    Mistrust::of_node(format!("the certificate of the node at {address} {why}"))
+    TrustError::of_node(format!("the certificate of the node at {address} {why}"))
 }

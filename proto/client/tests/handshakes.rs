@@ -3,7 +3,7 @@
 
 use okno_client::{Class, Client, Context, Settings, TlsFiles, retry, v1};
 use okno_pki::{
-    Authority, ClientVerifier, RevocationList, Revoked, Trust, Usage, Wanted, files, pair, provider,
+    Authority, CertificateSpec, ClientVerifier, RevocationList, Revoked, Trust, Usage, files, pair, provider,
 };
 use rustls::{ServerConfig, sign::SingleCertAndKey};
 use std::{
@@ -23,7 +23,8 @@ fn authority(name: &str) -> Authority {
 /// Writes `<name>.pem` and `<name>.key`; returns the serial number.
 fn issue(authority: &Authority, folder: &Path, name: &str, usage: Usage, host: &str) -> Vec<u8> {
     let (uri, hosts) = (format!("okno://sample/operator/{name}"), [host.to_owned()]);
-    let wanted = Wanted { organisation: "Sample", name, usage, uri: &uri, hosts: &hosts, valid: DAY };
+    let wanted =
+        CertificateSpec { organisation: "Sample", name, usage, uri: &uri, hosts: &hosts, valid: DAY };
     let issued = authority.issue(&wanted).expect("issued");
     std::fs::write(folder.join(format!("{name}.pem")), issued.certificate).expect("written");
     std::fs::write(folder.join(format!("{name}.key")), issued.key).expect("written");

@@ -157,7 +157,7 @@ async fn a_status_without_the_clusters_reason_leaves_a_write_unknown() {
 /// Connectors rely on this: they discard verdicts only when the cluster itself has refused them.
 #[test]
 fn only_the_cluster_judges_a_request() {
-    for (said, code, judged) in [
+    for (origin, code, evaluated) in [
         (Said::ByNode, Code::FailedPrecondition, true),
         (Said::ByNode, Code::InvalidArgument, true),
         (Said::ByNode, Code::PermissionDenied, false),
@@ -167,8 +167,8 @@ fn only_the_cluster_judges_a_request() {
         (Said::Between, Code::Unimplemented, false),
         (Said::Unsent, Code::Unavailable, false),
     ] {
-        let reading = Reading::new(Problem::local(code, "", ""), said, Effect::Mutates);
-        assert_eq!(reading.is_judged(), judged, "{said:?} {code:?}");
+        let reading = Reading::new(Problem::local(code, "", ""), origin, Effect::Mutates);
+        assert_eq!(reading.is_judged(), evaluated, "{origin:?} {code:?}");
     }
 }
 
@@ -229,8 +229,8 @@ async fn a_dead_endpoint_is_passed_over() {
     assert_attempts(&[&node], &[1]);
     // The failure is remembered, so the next call goes straight to the live node.
     assert_eq!(both.call(write()).await.expect("answers").attempts, 1);
-    let alone = client_with(&pki, &[&dead], |s| s.deadline = Duration::from_millis(300));
-    assert_class(alone.call(write()).await, Class::NotApplied, "UNREACHABLE");
+    let only_dead = client_with(&pki, &[&dead], |s| s.deadline = Duration::from_millis(300));
+    assert_class(only_dead.call(write()).await, Class::NotApplied, "UNREACHABLE");
 }
 
 #[tokio::test]
@@ -238,9 +238,9 @@ async fn a_connection_that_breaks_under_a_write_leaves_it_unknown() {
     let pki = Pki::new();
     let node = Node::start(&pki, 1, 1, vec![Step::Cut, Step::Cut]).await;
     let other = Node::start(&pki, 2, 2, Vec::new()).await;
-    let alone = client(&pki, &[&node.address]);
+    let only_dead = client(&pki, &[&node.address]);
     let options = CallOptions { once: true, ..CallOptions::default() };
-    let error = alone.call_with(write(), options).await.expect_err("the connection is cut");
+    let error = only_dead.call_with(write(), options).await.expect_err("the connection is cut");
     assert_eq!(error.class(), Class::Unknown, "{error}");
     let answer =
         client(&pki, &[&node.address, &other.address]).call(write()).await.expect("taken up elsewhere");

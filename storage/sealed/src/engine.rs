@@ -37,7 +37,7 @@ type Raw = &'static [u8];
 const TABLE: TableDefinition<'static, Raw, Raw> = TableDefinition::new("all");
 
 #[derive(Default)]
-struct Written {
+struct WriteCounts {
     batches: u64,
     syncs: u64,
     unsynced_batches: u64,
@@ -49,7 +49,7 @@ struct Written {
 pub struct SealedEngine {
     database: Database,
     /// The write counters. The lock is held throughout a write, so that they follow transaction order.
-    written: Mutex<Written>,
+    counts: Mutex<WriteCounts>,
     /// The file lock, which is released after the database is closed.
     lock: Option<File>,
 }
@@ -64,7 +64,7 @@ impl SealedEngine {
             Ok(file) => Self::open_on(FileBackend::new(file), key)?,
             // Create it under a temporary name, because redb rejects a file whose creation was interrupted.
             Err(why) if why.kind() == io::ErrorKind::NotFound => {
-                let engine = Self::create_on(FileBackend::new(file_ops::draft(path)?), key)?;
+                let engine = Self::create_on(FileBackend::new(file_ops::create_temp(path)?), key)?;
                 file_ops::publish(path)?;
                 engine
             }
@@ -78,7 +78,7 @@ impl SealedEngine {
     pub fn create_on(medium: impl StorageBackend, key: &StoreKey) -> Result<Self, SealedError> {
         let engine = Self::over(Sectors::create(medium, key)?)?;
         // Create the table now, because read transactions cannot.
-        engine.commit(Batch::default(), Durability::Immediate).map_err(unopened)?;
+        engine.commit(Batch::default(), Durability::Immediate).map_err(open_error)?;
         Ok(engine)
     }
 
@@ -92,8 +92,8 @@ impl SealedEngine {
             .set_cache_size(CACHE_BYTES)
             .set_check_integrity_on_open(true)
             .create_with_backend(sectors)
-            .map_err(unopened)?;
-        Ok(Self { database, written: Mutex::default(), lock: None })
+            .map_err(open_error)?;
+        Ok(Self { database, counts: Mutex::default(), lock: None })
     }
 
     fn commit(&self, batch: Batch, durability: Durability) -> Result<(), redb::Error> {
@@ -102,10 +102,10 @@ impl SealedEngine {
         let mut table = transaction.open_table(TABLE)?;
         for op in batch.ops {
             match op {
-                BatchOp::Put(cf, key, value) => drop(table.insert(&*whole(cf, &key), &*value)?),
-                BatchOp::Delete(cf, key) => drop(table.remove(&*whole(cf, &key))?),
+                BatchOp::Put(cf, key, value) => drop(table.insert(&*full_key(cf, &key), &*value)?),
+                BatchOp::Delete(cf, key) => drop(table.remove(&*full_key(cf, &key))?),
                 BatchOp::DeleteRange(cf, from, to) if from < to => {
-                    table.retain_in(&*whole(cf, &from)..&*whole(cf, &to), |_, _| false)?;
+                    table.retain_in(&*full_key(cf, &from)..&*full_key(cf, &to), |_, _| false)?;
                 }
                 BatchOp::DeleteRange(..) => {}
             }
@@ -114,24 +114,24 @@ impl SealedEngine {
         Ok(transaction.commit()?)
     }
 
-    fn now(&self) -> View {
+    fn read_view(&self) -> View {
         let table = || -> Result<_, redb::Error> { Ok(self.database.begin_read()?.open_table(TABLE)?) };
         View(table().map_err(|why| why.to_string()))
     }
 }
 
-fn whole(cf: Cf, key: &[u8]) -> Vec<u8> {
+fn full_key(cf: Cf, key: &[u8]) -> Vec<u8> {
     [&[cf as u8], key].concat()
 }
 
-fn unopened(why: impl Into<redb::Error>) -> SealedError {
+fn open_error(why: impl Into<redb::Error>) -> SealedError {
     match why.into() {
         redb::Error::Corrupted(why) => SealedError::Damaged { what: "the store".into(), why },
         other => SealedError::Store(other.to_string()),
     }
 }
 
-fn failed(why: impl Into<redb::Error>) -> StorageError {
+fn storage_error(why: impl Into<redb::Error>) -> StorageError {
     match why.into() {
         redb::Error::Corrupted(detail) => StorageError::Corrupt { what: ENGINE, detail },
         other => StorageError::Engine(other.to_string()),
@@ -140,42 +140,42 @@ fn failed(why: impl Into<redb::Error>) -> StorageError {
 
 impl Read for SealedEngine {
     fn get(&self, cf: Cf, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
-        self.now().get(cf, key)
+        self.read_view().get(cf, key)
     }
     fn scan(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
-        self.now().scan(cf, from, to, visit)
+        self.read_view().scan(cf, from, to, visit)
     }
     fn scan_back(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
-        self.now().scan_back(cf, from, to, visit)
+        self.read_view().scan_back(cf, from, to, visit)
     }
 }
 
 impl Engine for SealedEngine {
     fn write(&self, batch: Batch, sync: Sync) -> Result<(), StorageError> {
-        let mut written = self.written.lock();
-        written.batches += 1;
-        written.unsynced_batches += 1;
-        written.unsynced_bytes += batch.bytes;
+        let mut counts = self.counts.lock();
+        counts.batches += 1;
+        counts.unsynced_batches += 1;
+        counts.unsynced_bytes += batch.bytes;
         let due =
-            written.unsynced_batches > UNSYNCED_BATCHES_MAX || written.unsynced_bytes > UNSYNCED_BYTES_MAX;
+            counts.unsynced_batches > UNSYNCED_BATCHES_MAX || counts.unsynced_bytes > UNSYNCED_BYTES_MAX;
         if sync == Sync::No && !due {
-            return self.commit(batch, Durability::None).map_err(failed);
+            return self.commit(batch, Durability::None).map_err(storage_error);
         }
-        self.commit(batch, Durability::Immediate).map_err(failed)?;
-        *written = Written { batches: written.batches, syncs: written.syncs + 1, ..Written::default() };
+        self.commit(batch, Durability::Immediate).map_err(storage_error)?;
+        *counts = WriteCounts { batches: counts.batches, syncs: counts.syncs + 1, ..WriteCounts::default() };
         Ok(())
     }
 
     fn view(&self) -> Arc<dyn Read> {
-        Arc::new(self.now())
+        Arc::new(self.read_view())
     }
 
     fn stats(&self) -> Vec<(&'static str, u64)> {
-        let written = self.written.lock();
+        let counts = self.counts.lock();
         vec![
-            ("sealed_writes", written.batches),
-            ("sealed_syncs", written.syncs),
-            ("sealed_unsynced", written.unsynced_batches),
+            ("sealed_writes", counts.batches),
+            ("sealed_syncs", counts.syncs),
+            ("sealed_unsynced", counts.unsynced_batches),
         ]
     }
 }
@@ -189,13 +189,21 @@ impl View {
         self.0.as_ref().map_err(|why| StorageError::Engine(why.clone()))
     }
 
-    fn walk(&self, cf: Cf, from: &[u8], to: &[u8], back: bool, visit: Visit<'_>) -> Result<(), StorageError> {
+    fn scan_range(
+        &self,
+        cf: Cf,
+        from: &[u8],
+        to: &[u8],
+        back: bool,
+        visit: Visit<'_>,
+    ) -> Result<(), StorageError> {
         if from >= to {
             return Ok(());
         }
-        let mut range = self.table()?.range(&*whole(cf, from)..&*whole(cf, to)).map_err(failed)?;
+        let mut range =
+            self.table()?.range(&*full_key(cf, from)..&*full_key(cf, to)).map_err(storage_error)?;
         while let Some(found) = if back { range.next_back() } else { range.next() } {
-            let (key, value) = found.map_err(failed)?;
+            let (key, value) = found.map_err(storage_error)?;
             if visit(&key.value()[1..], value.value()).is_break() {
                 break;
             }
@@ -206,13 +214,13 @@ impl View {
 
 impl Read for View {
     fn get(&self, cf: Cf, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
-        let found = self.table()?.get(&*whole(cf, key)).map_err(failed)?;
+        let found = self.table()?.get(&*full_key(cf, key)).map_err(storage_error)?;
         Ok(found.map(|value| Bytes::copy_from_slice(value.value())))
     }
     fn scan(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
-        self.walk(cf, from, to, false, visit)
+        self.scan_range(cf, from, to, false, visit)
     }
     fn scan_back(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
-        self.walk(cf, from, to, true, visit)
+        self.scan_range(cf, from, to, true, visit)
     }
 }

@@ -1,6 +1,6 @@
 //! A disk's secret and the keys derived from it.
 
-use crate::{Machine, SealedError};
+use crate::{SealedError, ServerIdentity};
 use okno_storage::files;
 use ring::{
     hkdf,
@@ -76,7 +76,7 @@ pub struct Keys {
 }
 
 impl Keys {
-    pub fn of(machine: &Machine, secret: &Secret) -> Self {
+    pub fn of(machine: &ServerIdentity, secret: &Secret) -> Self {
         let key = |purpose| derive(machine.salt(), secret.bytes(), purpose);
         Self { store: StoreKey(key("okno office: store")), files: key("okno office: files") }
     }

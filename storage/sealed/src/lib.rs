@@ -22,5 +22,5 @@ mod sectors;
 pub use code::RecoveryCode;
 pub use engine::{STORE_NAME, SealedEngine};
 pub use error::SealedError;
-pub use identity::{MACHINE_NAME, Machine};
+pub use identity::{IDENTITY_NAME, ServerIdentity};
 pub use keys::{Keys, Secret, StoreKey};

@@ -24,7 +24,7 @@ use xts_mode::{Xts128, get_tweak_default};
 const SECTOR: usize = 512;
 /// The size of the unencrypted header, which is written once and holds [`MAGIC`], the file's salt and a key
 /// check value. It equals redb's page size, so that pages stay aligned with the file system's.
-const FRONT: u64 = 4096;
+const HEADER_BYTES: u64 = 4096;
 const MAGIC: &[u8; 32] = b"okno office: sealed store, v. 1\n";
 
 pub(crate) struct Sectors<M> {
@@ -34,7 +34,7 @@ pub(crate) struct Sectors<M> {
     patching: Mutex<()>,
 }
 
-fn fit(salt: &[u8], key: &StoreKey) -> [u8; 32] {
+fn key_check(salt: &[u8], key: &StoreKey) -> [u8; 32] {
     *derive(salt, key.0.as_slice(), "okno store: fit")
 }
 
@@ -49,24 +49,24 @@ impl<M: StorageBackend> Sectors<M> {
             return Err(SealedError::Store("a new store needs an empty medium".into()));
         }
         let salt = random::<32>()?;
-        medium.set_len(FRONT).map_err(failed)?;
-        medium.write(0, [*MAGIC, salt, fit(&salt, key)].as_flattened()).map_err(failed)?;
+        medium.set_len(HEADER_BYTES).map_err(failed)?;
+        medium.write(0, [*MAGIC, salt, key_check(&salt, key)].as_flattened()).map_err(failed)?;
         Ok(Self::new(medium, &salt, key))
     }
 
     /// Checks the header and the key, without writing anything.
     pub(crate) fn open(medium: M, key: &StoreKey) -> Result<Self, SealedError> {
-        let mut front = [[0; 32]; 3];
+        let mut header = [[0; 32]; 3];
         // Reject a file that ends after the header, which redb would take for a new store.
-        if medium.len().map_err(failed)? > FRONT {
-            medium.read(0, front.as_flattened_mut()).map_err(failed)?;
+        if medium.len().map_err(failed)? > HEADER_BYTES {
+            medium.read(0, header.as_flattened_mut()).map_err(failed)?;
         }
-        let [magic, salt, fits] = front;
+        let [magic, salt, stored_check] = header;
         if magic != *MAGIC {
             let why = "it is cut short, or does not begin as a sealed store".into();
             return Err(SealedError::Damaged { what: "the store".into(), why });
         }
-        if fits != fit(&salt, key) {
+        if stored_check != key_check(&salt, key) {
             return Err(SealedError::WrongKey);
         }
         Ok(Self::new(medium, &salt, key))
@@ -79,7 +79,7 @@ impl<M: StorageBackend> Sectors<M> {
     }
 
     fn read_sectors(&self, first: u64, out: &mut [u8]) -> Result<(), BackendError> {
-        self.medium.read(FRONT + first * SECTOR as u64, out)?;
+        self.medium.read(HEADER_BYTES + first * SECTOR as u64, out)?;
         for (number, sector) in (first..).zip(out.chunks_exact_mut(SECTOR)) {
             if sector.iter().any(|byte| *byte != 0) {
                 self.cipher.decrypt_sector(sector, get_tweak_default(number.into()));
@@ -90,24 +90,24 @@ impl<M: StorageBackend> Sectors<M> {
 
     fn write_sectors(&self, first: u64, mut bytes: Vec<u8>) -> Result<(), BackendError> {
         self.cipher.encrypt_area(&mut bytes, SECTOR, first.into(), get_tweak_default);
-        self.medium.write(FRONT + first * SECTOR as u64, &bytes)
+        self.medium.write(HEADER_BYTES + first * SECTOR as u64, &bytes)
     }
 }
 
 /// Returns the sectors that cover a byte range: the first sector, the range's offset in it, and their total
 /// size.
-fn around(offset: u64, length: usize) -> (u64, usize, usize) {
+fn covering_sectors(offset: u64, length: usize) -> (u64, usize, usize) {
     let skip = (offset % SECTOR as u64) as usize;
     (offset / SECTOR as u64, skip, (skip + length).next_multiple_of(SECTOR))
 }
 
 impl<M: StorageBackend> StorageBackend for Sectors<M> {
     fn len(&self) -> Result<u64, BackendError> {
-        Ok(self.medium.len()?.saturating_sub(FRONT))
+        Ok(self.medium.len()?.saturating_sub(HEADER_BYTES))
     }
 
     fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
-        let (first, skip, length) = around(offset, out.len());
+        let (first, skip, length) = covering_sectors(offset, out.len());
         if length == out.len() {
             return self.read_sectors(first, out);
         }
@@ -121,7 +121,7 @@ impl<M: StorageBackend> StorageBackend for Sectors<M> {
         if !len.is_multiple_of(SECTOR as u64) {
             return Err(io::Error::other("a sealed store is made of whole sectors").into());
         }
-        self.medium.set_len(FRONT + len)
+        self.medium.set_len(HEADER_BYTES + len)
     }
 
     fn sync_data(&self) -> Result<(), BackendError> {
@@ -129,7 +129,7 @@ impl<M: StorageBackend> StorageBackend for Sectors<M> {
     }
 
     fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
-        let (first, skip, length) = around(offset, data.len());
+        let (first, skip, length) = covering_sectors(offset, data.len());
         if length == data.len() {
             return self.write_sectors(first, data.to_vec());
         }

@@ -92,7 +92,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         let start = Instant::now();
         let slice = state.apply(&entries, index)?;
         apply += start.elapsed().as_secs_f64();
-        assert!(slice.entries.iter().all(|e| e.moved), "every commit applies");
+        assert!(slice.entries.iter().all(|e| e.changed), "every commit applies");
     }
     let each = |seconds: f64| seconds * 1e6 / index as f64;
     println!("commits {index} · batch {batch} · {} bytes each", bytes as u64 / index);

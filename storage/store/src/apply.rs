@@ -16,7 +16,7 @@ use crate::{
     keys,
     log::{self, EntryKind, LogEntry},
     mutants::{self, Mutant},
-    rows::{self, Head, JournalFacts},
+    rows::{self, Head, JournalRow},
     schema,
     state::{AppliedEntry, RememberedRequest},
 };
@@ -125,24 +125,24 @@ impl<'a> Step<'a> {
             ));
         }
         if entry.kind == EntryKind::Configuration || entry.data.is_empty() {
-            self.conclude(entry, &Outcome::NoCommit, None, entry.data.len())?;
+            self.finish_entry(entry, &Outcome::NoCommit, None, entry.data.len())?;
             return Ok(Applied { entry: applied_entry(entry, Outcome::NoCommit, None), marker: false });
         }
         let schema::Decoded { commit, events_at } = schema::decode_commit(&entry.data)?;
-        let outcome = self.judge(&commit, entry.term)?;
+        let outcome = self.check(&commit, entry.term)?;
         let applied = outcome == Outcome::Applied;
         if applied {
             self.at.time_ms = self.at.time_ms.max(commit.time_ms);
-            self.take_effect(&commit, entry.index)?;
+            self.stage_changes(&commit, entry.index)?;
         }
-        self.conclude(entry, &outcome, Some(&commit), events_at)?;
+        self.finish_entry(entry, &outcome, Some(&commit), events_at)?;
         let marker = applied && commit.system == Some(SystemOp::Marker);
         Ok(Applied { entry: applied_entry(entry, outcome, Some(commit)), marker })
     }
 
     /// Advances index, term and hash chain, and writes the journal row. It runs for every entry, whatever its
     /// outcome.
-    fn conclude(
+    fn finish_entry(
         &mut self,
         entry: &LogEntry,
         outcome: &Outcome,
@@ -154,7 +154,7 @@ impl<'a> Step<'a> {
         let code = outcome.code();
         let chain = chain_step(&self.at.chain, entry.index, entry.term, code, &events, &rest);
         let keep = *outcome == Outcome::Applied && commit.is_some_and(|c| !c.events.is_empty());
-        let row = rows::journal(&JournalFacts {
+        let row = rows::journal(&JournalRow {
             term: entry.term,
             outcome_code: code,
             time_ms: self.at.time_ms,
@@ -172,7 +172,7 @@ impl<'a> Step<'a> {
 
     /// Decides a commit's outcome. The order of the checks is frozen, because the outcome is part of the hash
     /// chain.
-    fn judge(&mut self, commit: &Commit, entry_term: u64) -> Result<Outcome, StorageError> {
+    fn check(&mut self, commit: &Commit, entry_term: u64) -> Result<Outcome, StorageError> {
         for request in commit.requests() {
             if let Some(known) = self.request(&request.key)? {
                 return Ok(if known.hash == request.hash {
@@ -197,14 +197,14 @@ impl<'a> Step<'a> {
         if commit.base != self.head(&commit.entity)?.id && !mutants::is(Mutant::DropBaseCheck) {
             return fenced(FenceReason::Base);
         }
-        let buried = match &commit.system {
+        let dead_lettered = match &commit.system {
             Some(SystemOp::BuryMessage { message, .. }) => Some(message),
             _ => None,
         };
         // Under the mutant `DeliverTwice` the courier sends each message twice, and this lets it be consumed
         // twice.
         let unchecked = if mutants::is(Mutant::DeliverTwice) { commit.consumed.len() } else { 0 };
-        for message in commit.consumed.iter().skip(unchecked).chain(buried) {
+        for message in commit.consumed.iter().skip(unchecked).chain(dead_lettered) {
             if !self.in_outbox(message)? {
                 return fenced(FenceReason::Message);
             }
@@ -235,7 +235,7 @@ impl<'a> Step<'a> {
         if self.staged().purged_below.as_ref().is_some_and(|bound| key < *bound) {
             return Ok(None);
         }
-        remembered(self.read, self.requests, &key)
+        lookup_request(self.read, self.requests, &key)
     }
 
     fn quarantined(&self, entity: &EntityKey) -> Result<bool, StorageError> {
@@ -278,7 +278,7 @@ impl<'a> Step<'a> {
     }
 
     /// Stages all changes of an applied commit, except its journal row.
-    fn take_effect(&mut self, commit: &Commit, index: u64) -> Result<(), StorageError> {
+    fn stage_changes(&mut self, commit: &Commit, index: u64) -> Result<(), StorageError> {
         if let Some(op) = &commit.system {
             self.system(op)?;
         }
@@ -376,8 +376,8 @@ impl<'a> Step<'a> {
                     None => self.read.get(Cf::Outbox, &key)?,
                 };
                 let row = row.ok_or_else(|| corrupt("outbox", "a row that was found is gone"))?;
-                let letter = rows::dead_letter(reason, self.at.time_ms, &row)?;
-                self.batch.put(Cf::Meta, keys::dead_letter(message), letter);
+                let dead_row = rows::dead_letter(reason, self.at.time_ms, &row)?;
+                self.batch.put(Cf::Meta, keys::dead_letter(message), dead_row);
                 self.delete_message(key);
             }
             SystemOp::Level { level } => {
@@ -399,7 +399,7 @@ impl<'a> Step<'a> {
 }
 
 /// Updates the caches with the changes of a batch that has been written.
-pub(crate) fn settle(
+pub(crate) fn update_caches(
     overlay: Overlay,
     now_ms: i64,
     caches: &mut ApplyCaches,
@@ -426,7 +426,7 @@ pub(crate) fn settle(
 
 /// Looks up a request record by its storage key. It reads the store only if the filter cannot rule the
 /// request out.
-pub(crate) fn remembered(
+pub(crate) fn lookup_request(
     read: &dyn Read,
     filter: &RwLock<RequestFilter>,
     key: &[u8],
@@ -453,12 +453,12 @@ fn applied_entry(entry: &LogEntry, outcome: Outcome, commit: Option<Commit>) -> 
         entity: None,
         sent: Vec::new(),
         timers: Vec::new(),
-        moved: false,
+        changed: false,
     };
     let Some(commit) = commit else { return out };
     out.entity = Some(commit.entity);
     if out.outcome == Outcome::Applied {
-        out.moved = !commit.events.is_empty();
+        out.changed = !commit.events.is_empty();
         out.sent = commit.sent;
         out.timers = commit
             .timers

@@ -167,12 +167,12 @@ impl Quarantines {
 
 /// An LRU cache of at most `max` entries that allocates as it fills. [`LruCache::new`] allocates everything
 /// up front, which is costly for a simulator that opens thousands of stores.
-pub(crate) struct Bounded<K: Hash + Eq, V> {
+pub(crate) struct BoundedLru<K: Hash + Eq, V> {
     cache: LruCache<K, V>,
     max: usize,
 }
 
-impl<K: Hash + Eq, V> Bounded<K, V> {
+impl<K: Hash + Eq, V> BoundedLru<K, V> {
     pub fn new(max: usize) -> Self {
         Self { cache: LruCache::unbounded(), max }
     }
@@ -203,11 +203,11 @@ impl<K: Hash + Eq, V> Bounded<K, V> {
 }
 
 /// A cache of the keys of rows known to exist.
-pub(crate) struct Present(Bounded<Vec<u8>, ()>);
+pub(crate) struct KeyCache(BoundedLru<Vec<u8>, ()>);
 
-impl Present {
+impl KeyCache {
     pub fn new() -> Self {
-        Self(Bounded::new(PRESENT_MAX))
+        Self(BoundedLru::new(PRESENT_MAX))
     }
     pub fn set(&mut self, key: Vec<u8>, present: bool) {
         if present {
@@ -223,18 +223,18 @@ impl Present {
 
 /// The caches that only the apply thread uses.
 pub(crate) struct ApplyCaches {
-    pub heads: Bounded<EntityKey, Head>,
-    pub outbox: Present,
-    pub timers: Present,
+    pub heads: BoundedLru<EntityKey, Head>,
+    pub outbox: KeyCache,
+    pub timers: KeyCache,
     pub quarantines: Quarantines,
 }
 
 impl ApplyCaches {
     pub fn load(read: &dyn Read) -> Result<Self, StorageError> {
         Ok(Self {
-            heads: Bounded::new(HEADS_MAX),
-            outbox: Present::new(),
-            timers: Present::new(),
+            heads: BoundedLru::new(HEADS_MAX),
+            outbox: KeyCache::new(),
+            timers: KeyCache::new(),
             quarantines: Quarantines::load(read)?,
         })
     }
@@ -277,7 +277,7 @@ mod tests {
 
     #[test]
     fn the_least_recently_used_goes_first() {
-        let mut cache = Bounded::new(2);
+        let mut cache = BoundedLru::new(2);
         cache.put(1, 'a');
         cache.put(2, 'b');
         assert_eq!(cache.get(&1), Some(&'a'));

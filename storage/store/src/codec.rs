@@ -72,7 +72,7 @@ pub(crate) fn corrupt(what: &'static str, detail: impl Into<String>) -> StorageE
     StorageError::Corrupt { what, detail: detail.into() }
 }
 
-/// Creates a buffer with room for a frame header, which [`seal`] fills in later.
+/// Creates a buffer with room for a frame header, which [`finish_frame`] fills in later.
 pub(crate) fn open_frame(capacity: usize) -> Vec<u8> {
     let mut out = Vec::with_capacity(HEADER_BYTES + capacity);
     out.resize(HEADER_BYTES, 0);
@@ -80,7 +80,7 @@ pub(crate) fn open_frame(capacity: usize) -> Vec<u8> {
 }
 
 /// Fills in the header of a frame begun with [`open_frame`].
-pub(crate) fn seal(frame: &mut [u8], tag: RecordTag) {
+pub(crate) fn finish_frame(frame: &mut [u8], tag: RecordTag) {
     let length = u32::try_from(frame.len() - HEADER_BYTES).expect("payloads are bounded far below 4 GiB");
     frame[0..2].copy_from_slice(&MAGIC);
     frame[2..4].copy_from_slice(&tag.kind.to_be_bytes());
@@ -94,7 +94,7 @@ pub(crate) fn seal(frame: &mut [u8], tag: RecordTag) {
 pub fn frame(tag: RecordTag, payload: &[u8]) -> Vec<u8> {
     let mut out = open_frame(payload.len());
     out.extend_from_slice(payload);
-    seal(&mut out, tag);
+    finish_frame(&mut out, tag);
     out
 }
 
@@ -152,7 +152,7 @@ pub(crate) fn unframe_own<'a>(
 pub(crate) fn frame_own<T: Serialize>(kind: u16, version: u16, value: &T) -> Result<Vec<u8>, StorageError> {
     let mut out = open_frame(64);
     encode_into(&mut out, value)?;
-    seal(&mut out, RecordTag { kind, version });
+    finish_frame(&mut out, RecordTag { kind, version });
     Ok(out)
 }
 

@@ -36,7 +36,7 @@ pub const ENGINE: &str = "database";
 impl StorageError {
     /// Returns true if the engine detected corruption, which affects only this replica. Undecodable bytes, by
     /// contrast, may come from a bug that affects every member.
-    pub fn is_rot(&self) -> bool {
+    pub fn is_local_corruption(&self) -> bool {
         matches!(self, Self::Corrupt { what, .. } if *what == ENGINE)
     }
 }

@@ -57,12 +57,12 @@ pub struct IdentityRecord {
     pub sequence: u64,
     /// The fields added in version 2. While they all have their defaults, version 1 is written, which earlier
     /// releases can read.
-    pub later: Later,
+    pub later: IdentityExt,
 }
 
 /// The identity fields added in format version 2.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Later {
+pub struct IdentityExt {
     /// The cluster's generation, which is part of every fencing token. It starts at [`FIRST_GENERATION`]; a
     /// restore or a forced recovery raises it.
     pub generation: u64,
@@ -75,7 +75,7 @@ pub struct Later {
     pub joined: bool,
 }
 
-impl Default for Later {
+impl Default for IdentityExt {
     fn default() -> Self {
         Self { generation: FIRST_GENERATION, genesis: None, pins: Vec::new(), joined: false }
     }
@@ -96,7 +96,7 @@ impl IdentityRecord {
             synced_index: 0,
             live_directory: "db".into(),
             sequence: 0,
-            later: Later::default(),
+            later: IdentityExt::default(),
         }
     }
 
@@ -163,10 +163,10 @@ fn encode(record: &IdentityRecord) -> Result<Vec<u8>, StorageError> {
         sequence: record.sequence,
     };
     // The frame is prefixed with its length, because slots are padded.
-    let frame = if record.later == Later::default() {
+    let frame = if record.later == IdentityExt::default() {
         codec::frame_own(kind::IDENTITY, 1, &v1)?
     } else {
-        let Later { generation, genesis, pins, joined } = &record.later;
+        let IdentityExt { generation, genesis, pins, joined } = &record.later;
         let later_pins = pins.iter().map(|(node, incarnation)| (*node, *incarnation.as_bytes())).collect();
         let v2 = IdentityV2 { v1, generation: *generation, genesis: *genesis, later_pins, joined: *joined };
         codec::frame_own(kind::IDENTITY, 2, &v2)?
@@ -189,12 +189,13 @@ fn decode(slot: &[u8]) -> Result<IdentityRecord, StorageError> {
         .get(..u32::from_be_bytes(*length) as usize)
         .ok_or_else(|| corrupt("identity", "length is larger than the slot"))?;
     let (version, payload) = codec::unframe_own("identity", frame, kind::IDENTITY, VERSION)?;
-    let (v1, later): (IdentityV1, Later) = match version {
-        1 => (codec::decode("identity", payload)?, Later::default()),
+    let (v1, later): (IdentityV1, IdentityExt) = match version {
+        1 => (codec::decode("identity", payload)?, IdentityExt::default()),
         _ => {
             let v2: IdentityV2 = codec::decode("identity", payload)?;
             let pins = v2.later_pins.into_iter().map(|(node, i)| (node, Uuid::from_bytes(i))).collect();
-            let later = Later { generation: v2.generation, genesis: v2.genesis, pins, joined: v2.joined };
+            let later =
+                IdentityExt { generation: v2.generation, genesis: v2.genesis, pins, joined: v2.joined };
             (v2.v1, later)
         }
     };
@@ -242,10 +243,10 @@ impl Identity {
     /// synced log. The database also holds both, and the larger value wins.
     pub fn open(medium: Box<dyn IdentityMedium>) -> Result<Self, StorageError> {
         let mut best: Option<IdentityRecord> = None;
-        let mut told = Vec::new();
+        let mut problems = Vec::new();
         for slot in 0..SLOTS {
             match medium.read(slot)?.map(|bytes| decode(&bytes)) {
-                None => told.push(format!("slot {slot} was never written")),
+                None => problems.push(format!("slot {slot} was never written")),
                 Some(Ok(record)) => {
                     if record.sequence % SLOTS as u64 != slot as u64 {
                         return Err(corrupt(
@@ -258,12 +259,12 @@ impl Identity {
                     }
                 }
                 Some(Err(newer @ StorageError::Newer { .. })) => return Err(newer),
-                Some(Err(error)) => told.push(format!("slot {slot}: {error}")),
+                Some(Err(error)) => problems.push(format!("slot {slot}: {error}")),
             }
         }
         match best {
             Some(record) => Ok(Self { medium, record }),
-            None => Err(corrupt("identity", told.join("; "))),
+            None => Err(corrupt("identity", problems.join("; "))),
         }
     }
 

@@ -51,7 +51,7 @@ pub const META_NODE: (&[u8], &[u8]) = (&[NODE], &[NODE + 1]);
 pub const END: &[u8] = &[0xFF; 64];
 
 /// Returns the smallest key greater than `key`.
-pub fn behind(mut key: Vec<u8>) -> Vec<u8> {
+pub fn successor(mut key: Vec<u8>) -> Vec<u8> {
     key.push(NUL);
     key
 }

@@ -33,7 +33,7 @@ const OPEN_CHECK_BYTES: usize = 16 * 1024 * 1024;
 const VERIFY_BYTES: usize = 4 * 1024 * 1024;
 /// The maximum number of entries that one [`LogStore::cut`] removes. This keeps a step at about a
 /// millisecond, however long the log is.
-pub const CUT_ENTRIES_MAX: u64 = 16_384;
+pub const TRUNCATE_ENTRIES_MAX: u64 = 16_384;
 const VERSION: u16 = 1;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,7 +79,7 @@ fn encode(entry: &LogEntry) -> Vec<u8> {
         EntryKind::Configuration => 1,
     });
     out.extend_from_slice(&entry.data);
-    codec::seal(&mut out, RecordTag { kind: kind::LOG_ENTRY, version: VERSION });
+    codec::finish_frame(&mut out, RecordTag { kind: kind::LOG_ENTRY, version: VERSION });
     out
 }
 
@@ -136,7 +136,7 @@ impl Inner {
     }
 
     /// Drops the entries up to and including `index`, whose term is `term`.
-    fn behead(&mut self, index: u64, term: u64) {
+    fn drop_prefix(&mut self, index: u64, term: u64) {
         while self.cache.front().is_some_and(|e| e.index <= index) {
             if let Some(entry) = self.cache.pop_front() {
                 self.cached_bytes -= cost(&entry);
@@ -176,13 +176,13 @@ impl LogStore {
         Ok(())
     }
 
-    /// Truncates the log's prefix up to and including `through`, by at most [`CUT_ENTRIES_MAX`] entries.
+    /// Truncates the log's prefix up to and including `through`, by at most [`TRUNCATE_ENTRIES_MAX`] entries.
     /// Returns the new truncation index; call it again until that is `through`. Fails if `through` is not
     /// applied yet. The write is not synced, so a crash may restore entries but never loses more. Only the
     /// raft thread may call it.
     pub fn cut(&self, through: u64) -> Result<u64, StorageError> {
         let (from, _) = self.truncated();
-        let through_now = through.min(from.saturating_add(CUT_ENTRIES_MAX));
+        let through_now = through.min(from.saturating_add(TRUNCATE_ENTRIES_MAX));
         if through_now <= from {
             return Ok(from);
         }
@@ -200,7 +200,7 @@ impl LogStore {
         batch.delete_range(Cf::Log, keys::log(from).to_vec(), keys::log(through_now + 1).to_vec());
         batch.put(Cf::Meta, keys::TRUNCATED.to_vec(), truncated_row((through_now, term))?);
         // Update memory first, so that a reader that then misses an entry sees that it was truncated.
-        self.0.inner.lock().behead(through_now, term);
+        self.0.inner.lock().drop_prefix(through_now, term);
         self.0.engine.write(batch, Sync::No)?;
         Ok(through_now)
     }
@@ -256,31 +256,31 @@ impl LogStore {
 
     fn entries_once(&self, from: u64, to: u64, bytes_max: usize) -> Result<Vec<LogEntry>, StorageError> {
         let mut out = Vec::new();
-        let mut room = Room { bytes: 0, max: bytes_max };
+        let mut budget = ReadBudget { bytes: 0, max: bytes_max };
         let (from, to, cached_from) = {
             let inner = self.0.inner.lock();
             let from = from.max(inner.truncated.0 + 1);
             let to = to.min(inner.last + 1);
             let cached_from = inner.cache.front().map_or(inner.last + 1, |e| e.index);
             if from >= cached_from {
-                take_cached(&inner, from, to, &mut room, &mut out);
+                take_cached(&inner, from, to, &mut budget, &mut out);
                 return Ok(out);
             }
             (from, to, cached_from)
         };
-        self.read(from, to.min(cached_from), &mut room, &mut out)?;
-        if !room.full() && to > cached_from {
+        self.read(from, to.min(cached_from), &mut budget, &mut out)?;
+        if !budget.full() && to > cached_from {
             // Between the two locks, the cache can only have evicted entries from its front.
             let missing = {
                 let inner = self.0.inner.lock();
                 let now_from = inner.cache.front().map_or(inner.last + 1, |e| e.index);
                 if now_from <= cached_from {
-                    take_cached(&inner, cached_from, to, &mut room, &mut out);
+                    take_cached(&inner, cached_from, to, &mut budget, &mut out);
                 }
                 now_from > cached_from
             };
             if missing {
-                self.read(cached_from, to, &mut room, &mut out)?;
+                self.read(cached_from, to, &mut budget, &mut out)?;
             }
         }
         Ok(out)
@@ -291,15 +291,21 @@ impl LogStore {
     pub fn verify(&self) -> Result<(), StorageError> {
         let (mut next, last) = (self.first_index(), self.last_index());
         while next <= last {
-            let mut room = Room { bytes: 0, max: VERIFY_BYTES };
+            let mut budget = ReadBudget { bytes: 0, max: VERIFY_BYTES };
             let mut entries = Vec::new();
-            self.read(next, last + 1, &mut room, &mut entries)?;
+            self.read(next, last + 1, &mut budget, &mut entries)?;
             next += entries.len() as u64;
         }
         Ok(())
     }
 
-    fn read(&self, from: u64, to: u64, room: &mut Room, out: &mut Vec<LogEntry>) -> Result<(), StorageError> {
+    fn read(
+        &self,
+        from: u64,
+        to: u64,
+        budget: &mut ReadBudget,
+        out: &mut Vec<LogEntry>,
+    ) -> Result<(), StorageError> {
         let mut next = from;
         let mut failed = None;
         self.0.engine.scan(Cf::Log, &keys::log(from), &keys::log(to), &mut |key, value| {
@@ -311,7 +317,7 @@ impl LogStore {
                 }
             });
             match entry {
-                Ok(entry) if room.take(&entry) => out.push(entry),
+                Ok(entry) if budget.take(&entry) => out.push(entry),
                 Ok(_) => return ControlFlow::Break(()),
                 Err(error) => {
                     failed = Some(error);
@@ -323,7 +329,7 @@ impl LogStore {
         })?;
         match failed {
             Some(error) => Err(error),
-            None if next < to && !room.full() => Err(corrupt("log", format!("entry {next} is missing"))),
+            None if next < to && !budget.full() => Err(corrupt("log", format!("entry {next} is missing"))),
             None => Ok(()),
         }
     }
@@ -396,12 +402,12 @@ impl LogStore {
 }
 
 /// The byte budget of one read. The first entry always fits.
-struct Room {
+struct ReadBudget {
     bytes: usize,
     max: usize,
 }
 
-impl Room {
+impl ReadBudget {
     fn take(&mut self, entry: &LogEntry) -> bool {
         if self.bytes > 0 && self.bytes + cost(entry) > self.max {
             self.bytes = self.max.max(self.bytes);
@@ -416,10 +422,10 @@ impl Room {
     }
 }
 
-fn take_cached(inner: &Inner, from: u64, to: u64, room: &mut Room, out: &mut Vec<LogEntry>) {
+fn take_cached(inner: &Inner, from: u64, to: u64, budget: &mut ReadBudget, out: &mut Vec<LogEntry>) {
     for index in from..to {
         match inner.cached(index) {
-            Some(entry) if room.take(entry) => out.push(entry.clone()),
+            Some(entry) if budget.take(entry) => out.push(entry.clone()),
             _ => return,
         }
     }

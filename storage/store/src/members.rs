@@ -72,7 +72,7 @@ pub enum MemberChange {
 }
 
 /// A log position as (term, index). A later entry compares greater.
-pub type Place = (u64, u64);
+pub type LogPosition = (u64, u64);
 
 /// The reason why a membership change is invalid.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
@@ -106,7 +106,7 @@ pub struct Members {
     /// The log index of the last change, or 0 if there has been none since founding.
     pub changed_index: u64,
     /// The position of the last address change, or (0, 0) if there has been none.
-    pub moved_at: Place,
+    pub moved_at: LogPosition,
 }
 
 impl MemberChange {
@@ -305,7 +305,7 @@ impl Members {
             })
             .collect();
         let v1 = MembersV1 { current, removed: self.removed.clone(), changed_index: self.changed_index };
-        if self.moved_at == Place::default() {
+        if self.moved_at == LogPosition::default() {
             return codec::frame_own(kind::MEMBERS, 1, &v1);
         }
         codec::frame_own(kind::MEMBERS, 2, &MembersV2 { v1, moved_at: self.moved_at })
@@ -315,7 +315,7 @@ impl Members {
         const WHAT: &str = "members";
         let (version, payload) = codec::unframe_own(WHAT, row, kind::MEMBERS, VERSION)?;
         let MembersV2 { v1, moved_at } = match version {
-            1 => MembersV2 { v1: codec::decode(WHAT, payload)?, moved_at: Place::default() },
+            1 => MembersV2 { v1: codec::decode(WHAT, payload)?, moved_at: LogPosition::default() },
             _ => codec::decode(WHAT, payload)?,
         };
         let ascending = v1.current.windows(2).all(|w| w[0].node_id < w[1].node_id)
@@ -374,5 +374,5 @@ struct MembersV1<'a> {
 struct MembersV2<'a> {
     #[serde(borrow)]
     v1: MembersV1<'a>,
-    moved_at: Place,
+    moved_at: LogPosition,
 }

@@ -340,12 +340,12 @@ impl MemoryIdentity {
     }
 
     /// Cancels a pending [`MemoryIdentity::tear_next_write`].
-    pub fn spare_next_write(&self) {
+    pub fn cancel_tear(&self) {
         self.0.lock().tear_at = None;
     }
 
     /// Flips one bit in the given byte of a slot, if the slot is that long.
-    pub fn rot(&self, slot: usize, byte: usize) {
+    pub fn corrupt(&self, slot: usize, byte: usize) {
         if let Some(byte) = self.0.lock().slots[slot].as_mut().and_then(|s| s.get_mut(byte)) {
             *byte ^= 1;
         }

@@ -22,27 +22,27 @@ pub fn lower(thread: libc::id_t) -> bool {
         }
         libc::setpriority(libc::PRIO_PROCESS, thread, NICE)
     };
-    done(outcome.into())
+    succeeded(outcome.into())
 }
 
 /// Moves the calling thread to the idle I/O scheduling class. Returns true on success.
 #[allow(unsafe_code)]
-pub fn last_at_the_disk() -> bool {
+pub fn set_idle_io() -> bool {
     const IOPRIO_WHO_PROCESS: libc::c_int = 1;
     const IOPRIO_CLASS_IDLE: libc::c_int = 3 << 13;
     // SAFETY: the call takes only integers (0 is the calling thread) and touches no memory.
-    done(unsafe { libc::syscall(libc::SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_CLASS_IDLE) })
+    succeeded(unsafe { libc::syscall(libc::SYS_ioprio_set, IOPRIO_WHO_PROCESS, 0, IOPRIO_CLASS_IDLE) })
 }
 
-fn done(outcome: libc::c_long) -> bool {
-    static TOLD: Once = Once::new();
+fn succeeded(outcome: libc::c_long) -> bool {
+    static WARNED: Once = Once::new();
     if outcome == 0 {
         return true;
     }
     let error = io::Error::last_os_error();
     // ESRCH means that the thread has exited, which needs no warning.
     if error.raw_os_error() != Some(libc::ESRCH) {
-        TOLD.call_once(|| {
+        WARNED.call_once(|| {
             tracing::warn!(
                 %error,
                 "compactions and backups cannot lower their priority and may hold up calls: allow setpriority and \

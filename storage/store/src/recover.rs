@@ -13,7 +13,7 @@ use crate::{
     codec::corrupt,
     engine::{Batch, Cf, Engine, Sync},
     error::StorageError,
-    identity::{IdentityRecord, Later, Member},
+    identity::{IdentityExt, IdentityRecord, Member},
     keys,
     log::{self, EntryKind, HardState, LogStore},
     members::{MEMBERS_MAX, Members},
@@ -110,13 +110,13 @@ fn conf_state(voters: impl Iterator<Item = u64>) -> Bytes {
 /// has its own members.
 pub fn apply_rest(log: &LogStore, state: &mut StateStore) -> Result<(), StorageError> {
     let last = log.last_index();
-    while state.mark().index < last {
-        let next = state.mark().index + 1;
+    while state.position().index < last {
+        let next = state.position().index + 1;
         let entries = log.entries(next, last + 1, SLICE_BYTES)?;
         let slice = state.apply(&entries, last)?;
         let conf = entries.iter().find(|e| e.index == slice.last && e.kind == EntryKind::Configuration);
         if conf.is_some() {
-            let unchanged = state.mark().conf_state.clone();
+            let unchanged = state.position().conf_state.clone();
             state.set_conf_state(unchanged)?;
         }
         if slice.entries.is_empty() {
@@ -186,7 +186,7 @@ pub fn convert(
         synced_index: index,
         live_directory: String::new(),
         sequence: 0,
-        later: Later {
+        later: IdentityExt {
             generation: plan.generation,
             genesis: Some(old.genesis_chain()),
             pins: Vec::new(),
@@ -229,7 +229,7 @@ mod survivor {
         _lock: File,
     }
 
-    /// The result of [`Survivor::look`]: the state from which a recovery would start.
+    /// The result of [`Survivor::inspect`]: the state from which a recovery would start.
     #[derive(Debug, Clone, PartialEq, Eq)]
     pub struct SurvivorReport {
         pub cluster: Uuid,
@@ -240,7 +240,7 @@ mod survivor {
         pub log_last: u64,
         pub log_last_term: u64,
         /// The node ids of the other members, whose data is abandoned.
-        pub given_up: Vec<u64>,
+        pub abandoned: Vec<u64>,
     }
 
     impl Survivor {
@@ -273,7 +273,7 @@ mod survivor {
         }
 
         /// Reports the state from which a recovery would start, without changing anything.
-        pub fn look(&self) -> Result<SurvivorReport, StorageError> {
+        pub fn inspect(&self) -> Result<SurvivorReport, StorageError> {
             let record = self.record();
             let engine: Arc<dyn Engine> = Arc::new(RocksEngine::open_read_only(self.live(), &self.options)?);
             let log = LogStore::open(engine.clone())?;
@@ -283,10 +283,10 @@ mod survivor {
                 cluster: record.cluster,
                 node_id: record.node_id,
                 generation: record.later.generation,
-                applied: state.mark().index,
+                applied: state.position().index,
                 log_last: last,
                 log_last_term: log.term(last)?.unwrap_or_default(),
-                given_up: members
+                abandoned: members
                     .current
                     .iter()
                     .map(|m| m.node_id)
@@ -311,7 +311,7 @@ mod survivor {
         ) -> Result<Recovered, StorageError> {
             let old = self.record().clone();
             let live = RocksEngine::open(self.live(), &self.options)?;
-            self.not_behind(&live, &old)?;
+            self.check_log_complete(&live, &old)?;
             let generation = super::recovered_generation(old.later.generation, old.node_id);
             let name = format!("db-recovered-{generation}");
             let into = self.path.join(&name);
@@ -341,16 +341,16 @@ mod survivor {
             let new = recovered.identity.clone();
             self.identity.update(|r| *r = IdentityRecord { sequence: r.sequence, ..new })?;
             recovered.identity = self.identity.record().clone();
-            let kept = self.path.join(format!("before-recovery-{}", recovered.index));
-            let was = self.path.join(&old.live_directory);
-            fs::rename(&was, &kept).map_err(files::io_error(&was))?;
+            let backup_dir = self.path.join(format!("before-recovery-{}", recovered.index));
+            let old_dir = self.path.join(&old.live_directory);
+            fs::rename(&old_dir, &backup_dir).map_err(files::io_error(&old_dir))?;
             files::sync_directory(&self.path)?;
             Ok(recovered)
         }
 
         /// Checks that the log reaches the last synced entry. A survivor that has lost its log's tail must
         /// not be recovered.
-        fn not_behind(&self, live: &RocksEngine, old: &IdentityRecord) -> Result<(), StorageError> {
+        fn check_log_complete(&self, live: &RocksEngine, old: &IdentityRecord) -> Result<(), StorageError> {
             let found = log::load(live)?;
             let last_term = LogStore::open(Arc::new(live.clone()))?.term(found.last)?.unwrap_or_default();
             if (last_term, found.last) < (old.synced_term, old.synced_index) {

@@ -49,7 +49,7 @@ const BYTES_PER_SYNC: u64 = MIB as u64;
 /// in seconds.
 const NEVER_REWRITTEN: (&str, &str) = ("bottommost_file_compaction_delay", "4294967295");
 /// The block cache size for preparing a snapshot, which reads little data.
-const COPY_CACHE_BYTES: usize = 4 * MIB;
+const SNAPSHOT_CACHE_BYTES: usize = 4 * MIB;
 /// The number and size of RocksDB's own info log files.
 const INFO_LOGS: usize = 4;
 const INFO_LOG_BYTES: usize = 8 * MIB;
@@ -223,14 +223,14 @@ struct Shared {
     syncs: AtomicU64,
     bytes: AtomicU64,
     /// This must be the last field, so that the database is closed before its directory is removed.
-    doomed: Doomed,
+    cleanup: RemoveOnDrop,
 }
 
 /// A guard that removes the database directory on drop, if a path has been set.
 #[derive(Default)]
-struct Doomed(OnceLock<PathBuf>);
+struct RemoveOnDrop(OnceLock<PathBuf>);
 
-impl Drop for Doomed {
+impl Drop for RemoveOnDrop {
     fn drop(&mut self) {
         if let Some(path) = self.0.get()
             && let Err(error) = std::fs::remove_dir_all(path)
@@ -278,7 +278,7 @@ impl RocksEngine {
             let family = db.cf_handle(cf.name()).expect("every family is opened with the database");
             db.set_options_cf(family, &[NEVER_REWRITTEN]).map_err(engine_error)?;
         }
-        threads::stand_back();
+        threads::lower_compaction_priority();
         Ok(Self::of(db, cache, path))
     }
 
@@ -315,7 +315,7 @@ impl RocksEngine {
             writes: AtomicU64::new(0),
             syncs: AtomicU64::new(0),
             bytes: AtomicU64::new(0),
-            doomed: Doomed::default(),
+            cleanup: RemoveOnDrop::default(),
         }))
     }
 
@@ -345,18 +345,18 @@ impl RocksEngine {
     /// Schedules the database directory for removal when the last user drops the database.
     pub(crate) fn remove_when_closed(&self) {
         // A second call would set the same path.
-        let _ = self.0.doomed.0.set(self.0.path.clone());
+        let _ = self.0.cleanup.0.set(self.0.path.clone());
     }
 
     /// Turns a fresh [`RocksEngine::checkpoint`] into a snapshot for another member. It writes the batch that
     /// `strip` returns, drops the raft log and its tables, and flushes all memtables. Returns the other
     /// result of `strip` and the sorted names of the snapshot's files. All other files are removed.
-    pub(crate) fn strip_copy<T, E: From<StorageError>>(
+    pub(crate) fn strip_checkpoint<T, E: From<StorageError>>(
         path: &Path,
         options: &RocksOptions,
         strip: impl FnOnce(&dyn Read) -> Result<(T, Batch), E>,
     ) -> Result<(T, Vec<String>), E> {
-        let cache = Cache::new_lru_cache(COPY_CACHE_BYTES);
+        let cache = Cache::new_lru_cache(SNAPSHOT_CACHE_BYTES);
         // A snapshot is read once and sent, so compacting it would only turn hard links into new files.
         let families = Cf::ALL.into_iter().map(|cf| {
             let mut family = family_options(cf, &cache);
@@ -366,7 +366,7 @@ impl RocksEngine {
         let families = families.chain([ColumnFamilyDescriptor::new("default", Options::default())]);
         let db = DB::open_cf_descriptors(&database_options(options), path, families).map_err(open_error)?;
         let copy = Self::of(db, cache.clone(), path);
-        let (said, batch) = strip(&copy)?;
+        let (result, batch) = strip(&copy)?;
         copy.write(batch, Sync::No)?;
         let mut db = Arc::into_inner(copy.0).expect("nobody else holds what was opened here").db;
         db.drop_cf(Cf::Log.name()).map_err(engine_error)?;
@@ -393,7 +393,7 @@ impl RocksEngine {
         }
         names.sort();
         names.dedup();
-        Ok((said, names))
+        Ok((result, names))
     }
 
     /// Flushes all memtables, so that the next start replays no log. Used in tests and before a planned stop.

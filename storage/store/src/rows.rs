@@ -49,7 +49,7 @@ pub(crate) fn root(head: Head, tag: RecordTag, body: &[u8]) -> Vec<u8> {
     out.extend_from_slice(&tag.kind.to_be_bytes());
     out.extend_from_slice(&tag.version.to_be_bytes());
     out.extend_from_slice(body);
-    codec::seal(&mut out, RecordTag { kind: kind::ROOT, version: VERSION });
+    codec::finish_frame(&mut out, RecordTag { kind: kind::ROOT, version: VERSION });
     out
 }
 
@@ -93,7 +93,7 @@ struct JournalV2 {
 const JOURNAL_VERSION_2: u16 = 2;
 
 /// The data from which one log entry's journal row is encoded.
-pub(crate) struct JournalFacts<'a> {
+pub(crate) struct JournalRow<'a> {
     pub term: u64,
     pub outcome_code: u8,
     pub time_ms: i64,
@@ -108,7 +108,7 @@ pub(crate) struct JournalFacts<'a> {
 }
 
 /// Encodes a journal row: the metadata's length (4 bytes), the metadata, and the events section.
-pub(crate) fn journal(facts: &JournalFacts<'_>) -> Result<Vec<u8>, StorageError> {
+pub(crate) fn journal(facts: &JournalRow<'_>) -> Result<Vec<u8>, StorageError> {
     let origin = facts.commit.and_then(|c| c.origin.as_ref());
     let v1 = JournalV1 {
         term: facts.term,
@@ -140,7 +140,7 @@ pub(crate) fn journal(facts: &JournalFacts<'_>) -> Result<Vec<u8>, StorageError>
     let length = u32::try_from(out.len() - length_at - 4).unwrap_or(u32::MAX);
     out[length_at..length_at + 4].copy_from_slice(&length.to_be_bytes());
     out.extend_from_slice(facts.section);
-    codec::seal(
+    codec::finish_frame(
         &mut out,
         RecordTag { kind: kind::JOURNAL, version: if second { JOURNAL_VERSION_2 } else { VERSION } },
     );

@@ -262,7 +262,7 @@ enum SystemV1<'a> {
 /// The extra fields of the simulated next release's commit format: an unused feature level, and whether the
 /// commit is a note.
 #[derive(Serialize, Deserialize)]
-struct NextForm {
+struct NextFormat {
     level: u32,
     note: bool,
 }
@@ -429,7 +429,7 @@ pub(crate) fn encode_commit(commit: &Commit, at_level: u32) -> Result<Bytes, Sto
     out.extend_from_slice(&[0; 4]);
     codec::encode_into(&mut out, &rest)?;
     if version == level::COMMIT_VERSION_NEXT {
-        codec::encode_into(&mut out, &NextForm { level: at_level, note })?;
+        codec::encode_into(&mut out, &NextFormat { level: at_level, note })?;
     }
     let rest_length = u32::try_from(out.len() - length_at - 4).map_err(|_| too_large(out.len()))?;
     out[length_at..length_at + 4].copy_from_slice(&rest_length.to_be_bytes());
@@ -437,7 +437,7 @@ pub(crate) fn encode_commit(commit: &Commit, at_level: u32) -> Result<Bytes, Sto
     if out.len() > COMMIT_BYTES_MAX {
         return Err(too_large(out.len()));
     }
-    codec::seal(&mut out, RecordTag { kind: kind::COMMIT, version });
+    codec::finish_frame(&mut out, RecordTag { kind: kind::COMMIT, version });
     Ok(Bytes::from(out))
 }
 
@@ -473,7 +473,7 @@ pub(crate) fn decode_commit(data: &Bytes) -> Result<Decoded, StorageError> {
         .ok_or_else(|| corrupt("commit", "its first section is longer than the commit"))?;
     let events_at = codec::HEADER_BYTES + 4 + rest_length;
     let (rest, note): (RestV1<'_>, bool) = if version == level::COMMIT_VERSION_NEXT {
-        let (rest, NextForm { note, .. }) = codec::decode("commit", rest)?;
+        let (rest, NextFormat { note, .. }) = codec::decode("commit", rest)?;
         (rest, note)
     } else {
         (codec::decode("commit", rest)?, version == level::COMMIT_VERSION_NOTE)

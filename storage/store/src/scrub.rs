@@ -20,16 +20,16 @@ use bytes::Bytes;
 use std::ops::ControlFlow;
 
 /// The number of orphans described individually in one pass. The rest are only counted.
-pub const ORPHANS_TOLD: usize = 16;
+pub const ORPHAN_SAMPLES_MAX: usize = 16;
 
 /// The statistics of a scrub pass so far.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Seen {
+pub struct ScrubStats {
     pub rows: u64,
     pub bytes: u64,
     /// The number of rows whose owner is missing. The next field describes the first few.
     pub orphans: u64,
-    pub orphans_told: Vec<String>,
+    pub orphan_samples: Vec<String>,
 }
 
 /// One scrub pass over a store. Invariant: all families before `family`, and its keys before `cursor`, have
@@ -42,22 +42,22 @@ pub struct Pass {
     chain: Option<(u64, [u8; 32])>,
     /// The entity whose root was read last.
     root: Option<EntityKey>,
-    seen: Seen,
+    stats: ScrubStats,
     /// True if the `log` family is skipped.
     without_log: bool,
 }
 
 /// The key and value of a scanned row, to be checked after the scan.
-type Met = (Vec<u8>, Bytes);
+type ScannedRow = (Vec<u8>, Bytes);
 
 impl Pass {
     /// Creates a pass over a snapshot, which has no log.
-    pub fn of_a_copy() -> Self {
+    pub fn for_snapshot() -> Self {
         Self { without_log: true, ..Self::default() }
     }
 
-    pub fn seen(&self) -> &Seen {
-        &self.seen
+    pub fn stats(&self) -> &ScrubStats {
+        &self.stats
     }
 
     /// Checks about `budget` more bytes of `read`, which should be a fresh view. Returns true when the pass
@@ -69,21 +69,21 @@ impl Pass {
                 self.family += 1;
                 continue;
             }
-            let mut met: Vec<Met> = Vec::new();
+            let mut scanned: Vec<ScannedRow> = Vec::new();
             let mut size = 0;
             read.scan(family, &self.cursor, keys::END, &mut |key, value| {
                 size += key.len() + value.len();
-                met.push((key.to_vec(), keys::owned(value)));
+                scanned.push((key.to_vec(), keys::owned(value)));
                 if size >= left { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             })?;
-            for (key, value) in &met {
-                self.look(read, family, key, value)?;
+            for (key, value) in &scanned {
+                self.check_row(read, family, key, value)?;
             }
-            self.seen.rows += met.len() as u64;
-            self.seen.bytes += size as u64;
-            match met.pop() {
+            self.stats.rows += scanned.len() as u64;
+            self.stats.bytes += size as u64;
+            match scanned.pop() {
                 Some((key, _)) if size >= left => {
-                    self.cursor = keys::behind(key);
+                    self.cursor = keys::successor(key);
                     return Ok(false);
                 }
                 _ => {
@@ -96,7 +96,13 @@ impl Pass {
         Ok(true)
     }
 
-    fn look(&mut self, read: &dyn Read, family: Cf, key: &[u8], value: &Bytes) -> Result<(), StorageError> {
+    fn check_row(
+        &mut self,
+        read: &dyn Read,
+        family: Cf,
+        key: &[u8],
+        value: &Bytes,
+    ) -> Result<(), StorageError> {
         if !value.is_empty() {
             // Check only the header and checksum. The contents are opaque here.
             codec::unframe(value)?;
@@ -112,11 +118,11 @@ impl Pass {
             }
             Cf::Row => {
                 let (_, entity) = keys::row_parts(key)?;
-                self.owned(read, &entity, "a row of a table")
+                self.check_owner(read, &entity, "a row of a table")
             }
             Cf::Timer => {
                 let timer = keys::parse_timer(key)?;
-                self.owned(read, &timer.entity, "a timer")
+                self.check_owner(read, &timer.entity, "a timer")
             }
             Cf::Entity => match keys::entity_of(key)? {
                 (entity, true) => {
@@ -126,7 +132,7 @@ impl Pass {
                 // Parts sort after their root. A root seen in an earlier step still exists as long as its
                 // parts do.
                 (entity, false) if self.root.as_ref() == Some(&entity) => Ok(()),
-                (entity, false) => self.owned(read, &entity, "a part"),
+                (entity, false) => self.check_owner(read, &entity, "a part"),
             },
             Cf::Log | Cf::Outbox | Cf::Request | Cf::Meta => Ok(()),
         }
@@ -148,7 +154,7 @@ impl Pass {
         Ok(())
     }
 
-    fn owned(&mut self, read: &dyn Read, entity: &EntityKey, what: &str) -> Result<(), StorageError> {
+    fn check_owner(&mut self, read: &dyn Read, entity: &EntityKey, what: &str) -> Result<(), StorageError> {
         if read.get(Cf::Entity, &keys::root(entity))?.is_none() {
             self.orphan(format!("{what} belongs to {entity}, which is not there"));
         }
@@ -156,9 +162,9 @@ impl Pass {
     }
 
     fn orphan(&mut self, text: String) {
-        self.seen.orphans += 1;
-        if self.seen.orphans_told.len() < ORPHANS_TOLD {
-            self.seen.orphans_told.push(text);
+        self.stats.orphans += 1;
+        if self.stats.orphan_samples.len() < ORPHAN_SAMPLES_MAX {
+            self.stats.orphan_samples.push(text);
         }
     }
 }

@@ -9,16 +9,20 @@ use crate::{
     error::StorageError,
     keys,
     rows::{self, Head, MarkV1},
-    state::{AppliedMark, RememberedRequest},
+    state::{AppliedPosition, RememberedRequest},
 };
 
 /// The placeholder head of every replicated entity. Commits decided on the replica never refer to the source
 /// store's commit ids.
-const COPIED: CommitId = CommitId { term: 0, counter: 1 };
+const REPLICA_HEAD: CommitId = CommitId { term: 0, counter: 1 };
 
 /// Writes an entity's root as of the log index `index`.
 pub fn put_root(batch: &mut Batch, entity: &EntityKey, index: u64, root: &Record) {
-    batch.put(Cf::Entity, keys::root(entity), rows::root(Head { id: COPIED, index }, root.tag, &root.body));
+    batch.put(
+        Cf::Entity,
+        keys::root(entity),
+        rows::root(Head { id: REPLICA_HEAD, index }, root.tag, &root.body),
+    );
 }
 
 /// Writes a request's stored reply.
@@ -32,7 +36,7 @@ pub fn put_request(
 }
 
 /// Writes the position from which apply continues, and the feature level.
-pub fn put_mark(batch: &mut Batch, mark: &AppliedMark, level: u32) -> Result<(), StorageError> {
+pub fn put_position(batch: &mut Batch, mark: &AppliedPosition, level: u32) -> Result<(), StorageError> {
     batch.put(
         Cf::Meta,
         keys::MARK.to_vec(),

@@ -25,7 +25,7 @@ impl EngineSlot {
     }
 
     /// Returns the current engine. The lock is held only to clone the handle.
-    pub fn now(&self) -> Arc<dyn Engine> {
+    pub fn current(&self) -> Arc<dyn Engine> {
         self.0.read().clone()
     }
 
@@ -38,24 +38,24 @@ impl EngineSlot {
 
 impl Read for EngineSlot {
     fn get(&self, cf: Cf, key: &[u8]) -> Result<Option<Bytes>, StorageError> {
-        self.now().get(cf, key)
+        self.current().get(cf, key)
     }
     fn scan(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
-        self.now().scan(cf, from, to, visit)
+        self.current().scan(cf, from, to, visit)
     }
     fn scan_back(&self, cf: Cf, from: &[u8], to: &[u8], visit: Visit<'_>) -> Result<(), StorageError> {
-        self.now().scan_back(cf, from, to, visit)
+        self.current().scan_back(cf, from, to, visit)
     }
 }
 
 impl Engine for EngineSlot {
     fn write(&self, batch: Batch, sync: Sync) -> Result<(), StorageError> {
-        self.now().write(batch, sync)
+        self.current().write(batch, sync)
     }
     fn view(&self) -> Arc<dyn Read> {
-        self.now().view()
+        self.current().view()
     }
     fn stats(&self) -> Vec<(&'static str, u64)> {
-        self.now().stats()
+        self.current().stats()
     }
 }

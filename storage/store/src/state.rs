@@ -29,7 +29,7 @@ use std::sync::{
 
 /// The position of apply: the last applied entry and the values derived up to it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct AppliedMark {
+pub struct AppliedPosition {
     pub index: u64,
     pub term: u64,
     /// The hash chain value hᵢ at this index.
@@ -104,7 +104,7 @@ pub struct AppliedEntry {
     /// Timers this entry set, for the leader's scanner.
     pub timers: Vec<TimerKey>,
     /// True if the entry had events, and so changed the entity's state.
-    pub moved: bool,
+    pub changed: bool,
 }
 
 /// The state shared between the store and its readers.
@@ -120,17 +120,17 @@ pub(crate) struct Shared {
 
 impl Genesis {
     /// Reads the stored applied position, or returns the initial one if nothing was ever applied.
-    pub(crate) fn mark(&self, read: &dyn Read) -> Result<AppliedMark, StorageError> {
+    pub(crate) fn position(&self, read: &dyn Read) -> Result<AppliedPosition, StorageError> {
         let Some(bytes) = read.get(Cf::Meta, keys::MARK)? else {
             let Self { chain, conf_state } = self.clone();
-            return Ok(AppliedMark { index: 0, term: 0, chain, time_ms: 0, conf_state, commit: 0 });
+            return Ok(AppliedPosition { index: 0, term: 0, chain, time_ms: 0, conf_state, commit: 0 });
         };
         let MarkV1(index, term, chain, time_ms) = rows::parse_mark(&bytes)?;
         let (commit, conf_state) = match read.get(Cf::Meta, keys::NODE_MARK)? {
             Some(bytes) => rows::parse_node_mark(&bytes)?,
             None => return Err(crate::codec::corrupt("commit mark", "missing beside the applied mark")),
         };
-        Ok(AppliedMark { index, term, chain, time_ms, conf_state, commit })
+        Ok(AppliedPosition { index, term, chain, time_ms, conf_state, commit })
     }
 }
 
@@ -141,7 +141,7 @@ impl Genesis {
 /// crash could leave a configuration older than the applied index.
 pub struct StateStore {
     shared: Arc<Shared>,
-    mark: AppliedMark,
+    position: AppliedPosition,
     caches: ApplyCaches,
     held: Option<Batch>,
 }
@@ -151,20 +151,21 @@ impl StateStore {
     /// eagerly. `genesis` is used if nothing was ever applied. It holds h₀ = H(cluster id ‖ initial member
     /// list) and the initial configuration state.
     pub fn open(engine: Arc<dyn Engine>, genesis: Genesis) -> Result<Self, StorageError> {
-        let mark = genesis.mark(&*engine)?;
+        let position = genesis.position(&*engine)?;
         let caches = ApplyCaches::load(&*engine)?;
-        let requests = RwLock::new(RequestFilter::load(&*engine, mark.time_ms)?);
-        let (applied_index, applied_time) = (AtomicU64::new(mark.index), AtomicI64::new(mark.time_ms));
+        let requests = RwLock::new(RequestFilter::load(&*engine, position.time_ms)?);
+        let (applied_index, applied_time) =
+            (AtomicU64::new(position.index), AtomicI64::new(position.time_ms));
         let level = AtomicU32::new(0);
         let shared = Arc::new(Shared { engine, genesis, requests, applied_index, applied_time, level });
-        let state = Self { shared, mark, caches, held: None };
+        let state = Self { shared, position, caches, held: None };
         let level = state.reader().view().level()?;
         state.shared.level.store(level, Ordering::Release);
         Ok(state)
     }
 
-    pub fn mark(&self) -> &AppliedMark {
-        &self.mark
+    pub fn position(&self) -> &AppliedPosition {
+        &self.position
     }
 
     /// Applies the contiguous entries that follow `mark().index`, as one unsynced batch whose size the caller
@@ -184,10 +185,10 @@ impl StateStore {
             ));
         }
         let at = Position {
-            index: self.mark.index,
-            term: self.mark.term,
-            chain: self.mark.chain,
-            time_ms: self.mark.time_ms,
+            index: self.position.index,
+            term: self.position.term,
+            chain: self.position.chain,
+            time_ms: self.position.time_ms,
             level: self.shared.level.load(Ordering::Acquire),
         };
         let engine = self.shared.engine.clone();
@@ -220,13 +221,13 @@ impl StateStore {
         }
         let Step { at, overlay, mut batch, .. } = step;
         (slice.last, slice.time_ms) = (at.index, at.time_ms);
-        let mark = AppliedMark {
+        let position = AppliedPosition {
             index: at.index,
             term: at.term,
             chain: at.chain,
             time_ms: at.time_ms,
-            conf_state: self.mark.conf_state.clone(),
-            commit: commit.max(at.index).max(self.mark.commit),
+            conf_state: self.position.conf_state.clone(),
+            commit: commit.max(at.index).max(self.position.commit),
         };
         batch.put(
             Cf::Meta,
@@ -235,11 +236,15 @@ impl StateStore {
         );
         if configuration {
             self.held = Some(batch);
-            self.mark = mark;
+            self.position = position;
             return Ok(slice);
         }
-        batch.put(Cf::Meta, keys::NODE_MARK.to_vec(), rows::node_mark(mark.commit, &mark.conf_state)?);
-        self.write(batch, mark, overlay, Sync::No)?;
+        batch.put(
+            Cf::Meta,
+            keys::NODE_MARK.to_vec(),
+            rows::node_mark(position.commit, &position.conf_state)?,
+        );
+        self.write(batch, position, overlay, Sync::No)?;
         Ok(slice)
     }
 
@@ -260,45 +265,49 @@ impl StateStore {
         let table = change
             .map(|change| {
                 let refuse = |refusal: MemberRefusal| crate::codec::corrupt("members", refusal.to_string());
-                self.members()?.with(change, self.mark.index).map_err(refuse)?.encode()
+                self.members()?.with(change, self.position.index).map_err(refuse)?.encode()
             })
             .transpose()?;
         let mut batch = self.held.take().unwrap_or_default();
         if let Some(row) = table {
             batch.put(Cf::Meta, keys::MEMBERS.to_vec(), row);
         }
-        let mark = AppliedMark { conf_state, ..self.mark.clone() };
-        batch.put(Cf::Meta, keys::NODE_MARK.to_vec(), rows::node_mark(mark.commit, &mark.conf_state)?);
-        if mark.index == 0 {
+        let position = AppliedPosition { conf_state, ..self.position.clone() };
+        batch.put(
+            Cf::Meta,
+            keys::NODE_MARK.to_vec(),
+            rows::node_mark(position.commit, &position.conf_state)?,
+        );
+        if position.index == 0 {
             // Nothing was ever applied, and readers expect either both position rows or neither.
-            let first = MarkV1(mark.index, mark.term, mark.chain, mark.time_ms);
+            let first = MarkV1(position.index, position.term, position.chain, position.time_ms);
             batch.put(Cf::Meta, keys::MARK.to_vec(), rows::mark(&first)?);
         }
         // Sync a membership change before anyone acts on it. A removed member closes itself, and if the
         // others lost the change in a power cut, they could never get its vote to commit it again.
         let sync = if change.is_some() { Sync::Yes } else { Sync::No };
-        self.write(batch, mark, Overlay::EMPTY, sync)
+        self.write(batch, position, Overlay::EMPTY, sync)
     }
 
     fn write(
         &mut self,
         batch: Batch,
-        mark: AppliedMark,
+        position: AppliedPosition,
         overlay: Overlay,
         sync: Sync,
     ) -> Result<(), StorageError> {
         if mutants::is(Mutant::SplitApplyBatch) {
-            let (marks, rows) = batch.ops.into_iter().partition(is_mark);
+            let (marks, rows) = batch.ops.into_iter().partition(is_position_row);
             self.shared.engine.write(Batch { ops: rows, bytes: 0 }, Sync::No)?;
             self.shared.engine.write(Batch { ops: marks, bytes: 0 }, Sync::No)?;
         } else {
             self.shared.engine.write(batch, sync)?;
         }
-        self.mark = mark;
+        self.position = position;
         if let Some(level) = overlay.level {
             self.shared.level.store(level, Ordering::Release);
         }
-        apply::settle(overlay, self.mark.time_ms, &mut self.caches, &self.shared.requests);
+        apply::update_caches(overlay, self.position.time_ms, &mut self.caches, &self.shared.requests);
         self.publish();
         Ok(())
     }
@@ -318,13 +327,13 @@ impl StateStore {
             ));
         }
         let engine = &*self.shared.engine;
-        let mark = self.shared.genesis.mark(engine)?;
+        let position = self.shared.genesis.position(engine)?;
         let caches = ApplyCaches::load(engine)?;
-        *self.shared.requests.write() = RequestFilter::load(engine, mark.time_ms)?;
+        *self.shared.requests.write() = RequestFilter::load(engine, position.time_ms)?;
         // A snapshot may have a higher feature level than the state that it replaces, and new records must
         // use it.
         self.shared.level.store(view::level(engine)?, Ordering::Release);
-        (self.mark, self.caches) = (mark, caches);
+        (self.position, self.caches) = (position, caches);
         self.publish();
         Ok(())
     }
@@ -332,8 +341,8 @@ impl StateStore {
     /// Publishes the applied index and time. Call it last, so that a reader of the index finds rows and
     /// caches at least as new.
     fn publish(&self) {
-        self.shared.applied_time.store(self.mark.time_ms, Ordering::Release);
-        self.shared.applied_index.store(self.mark.index, Ordering::Release);
+        self.shared.applied_time.store(self.position.time_ms, Ordering::Release);
+        self.shared.applied_index.store(self.position.index, Ordering::Release);
     }
 
     pub fn reader(&self) -> StateReader {
@@ -342,7 +351,7 @@ impl StateStore {
 }
 
 /// Returns true if `op` writes one of the two position rows. Only a mutant uses this.
-fn is_mark(op: &BatchOp) -> bool {
+fn is_position_row(op: &BatchOp) -> bool {
     matches!(op, BatchOp::Put(Cf::Meta, key, _) if key == keys::MARK || key == keys::NODE_MARK)
 }
 
@@ -384,6 +393,6 @@ impl StateReader {
     }
     /// Looks up a request's stored record, using the request filter to avoid most reads.
     pub fn request(&self, key: &RequestKey) -> Result<Option<RememberedRequest>, StorageError> {
-        apply::remembered(&*self.shared.engine, &self.shared.requests, &keys::request(key))
+        apply::lookup_request(&*self.shared.engine, &self.shared.requests, &keys::request(key))
     }
 }

@@ -8,7 +8,7 @@ use crate::{
     keys,
     members::Members,
     rows,
-    state::{AppliedMark, JournalEntry, RememberedRequest, Shared, StoredEntity},
+    state::{AppliedPosition, JournalEntry, RememberedRequest, Shared, StoredEntity},
 };
 use bytes::Bytes;
 use sha2::{Digest, Sha256};
@@ -43,8 +43,8 @@ impl StateView {
         Self { read, shared }
     }
 
-    pub fn mark(&self) -> Result<AppliedMark, StorageError> {
-        self.shared.genesis.mark(&*self.read)
+    pub fn position(&self) -> Result<AppliedPosition, StorageError> {
+        self.shared.genesis.position(&*self.read)
     }
 
     pub fn entity(&self, key: &EntityKey) -> Result<Option<StoredEntity>, StorageError> {
@@ -171,7 +171,7 @@ impl StateView {
     ) -> Result<Vec<(Bytes, EntityKey)>, StorageError> {
         let mut first = keys::table_key(table, from);
         if let Some((key, entity)) = after {
-            first = first.max(keys::behind(keys::row(table, key, entity)));
+            first = first.max(keys::successor(keys::row(table, key, entity)));
         }
         let last = if to.is_empty() { keys::table_end(table) } else { keys::table_key(table, to) };
         self.collect(Cf::Row, &first, &last, limit, |stored, _| {
@@ -253,7 +253,7 @@ impl StateView {
 
     /// Returns the outbox messages after the key `after`, ordered by (target, source, commit, place).
     pub fn outbox(&self, after: Option<&MessageKey>, limit: usize) -> Result<Vec<Message>, StorageError> {
-        let from = after.map(|key| keys::behind(keys::message(key))).unwrap_or_default();
+        let from = after.map(|key| keys::successor(keys::message(key))).unwrap_or_default();
         self.messages(&from, keys::END, limit)
     }
 
@@ -282,7 +282,7 @@ impl StateView {
         limit: usize,
     ) -> Result<Vec<(Message, String, i64)>, StorageError> {
         let (first, to) = keys::DEAD_LETTERS;
-        let from = after.map_or_else(|| first.to_vec(), |key| keys::behind(keys::dead_letter(key)));
+        let from = after.map_or_else(|| first.to_vec(), |key| keys::successor(keys::dead_letter(key)));
         self.collect(Cf::Meta, &from, to, limit, |key, value| {
             Ok(Some(rows::parse_dead_letter(keys::parse_dead_letter(key)?, &keys::owned(value))?))
         })
@@ -295,7 +295,7 @@ impl StateView {
         until_ms: i64,
         limit: usize,
     ) -> Result<Vec<TimerKey>, StorageError> {
-        let from = after.map(|key| keys::behind(keys::timer(key))).unwrap_or_default();
+        let from = after.map(|key| keys::successor(keys::timer(key))).unwrap_or_default();
         self.collect(Cf::Timer, &from, &keys::timer_after(until_ms), limit, |key, _| {
             Ok(Some(keys::parse_timer(key)?))
         })
@@ -311,29 +311,29 @@ impl StateView {
         self.digest_with(&mut |_| Ok(()))
     }
 
-    /// Computes the digest like [`StateView::digest`], calling `passed` with each row's size. The callback
+    /// Computes the digest like [`StateView::digest`], calling `on_row` with each row's size. The callback
     /// may sleep to throttle the scan, or return an error to abort it.
     pub fn digest_with<E: From<StorageError>>(
         &self,
-        passed: &mut dyn FnMut(usize) -> Result<(), E>,
+        on_row: &mut dyn FnMut(usize) -> Result<(), E>,
     ) -> Result<[u8; 32], E> {
         let mut all = Sha256::new();
         for cf in Cf::ALL.into_iter().filter(|cf| *cf != Cf::Log) {
             all.update([cf as u8]);
-            all.update(self.rows_of(cf, passed)?);
+            all.update(self.digest_family(cf, on_row)?);
         }
         Ok(all.finalize().into())
     }
 
     /// Computes the digest of one column family's replicated rows.
     pub fn digest_of(&self, cf: Cf) -> Result<[u8; 32], StorageError> {
-        self.rows_of(cf, &mut |_| Ok(()))
+        self.digest_family(cf, &mut |_| Ok(()))
     }
 
-    fn rows_of<E: From<StorageError>>(
+    fn digest_family<E: From<StorageError>>(
         &self,
         cf: Cf,
-        passed: &mut dyn FnMut(usize) -> Result<(), E>,
+        on_row: &mut dyn FnMut(usize) -> Result<(), E>,
     ) -> Result<[u8; 32], E> {
         let (from, to): (&[u8], &[u8]) =
             if cf == Cf::Meta { keys::META_REPLICATED } else { (&[], keys::END) };
@@ -344,7 +344,7 @@ impl StateView {
                 hash.update((bytes.len() as u64).to_be_bytes());
                 hash.update(bytes);
             }
-            match passed(key.len() + value.len()) {
+            match on_row(key.len() + value.len()) {
                 Ok(()) => ControlFlow::Continue(()),
                 Err(why) => {
                     ended = Some(why);

@@ -2,7 +2,8 @@
 //! batches, with cold caches and after crashes.
 
 use crate::common::{
-    self, apply_all, asked, bare, choices, entity, entry, genesis, make_log, moving, open, request, system,
+    self, apply_all, bare, choices, entity, entry, genesis, make_log, open, request, system, with_event,
+    with_request,
 };
 use bytes::Bytes;
 use okno_storage::{
@@ -61,7 +62,7 @@ proptest! {
             }
         }
         prop_assert_eq!(seen, expected);
-        prop_assert_eq!(split.mark(), whole.mark());
+        prop_assert_eq!(split.position(), whole.position());
         prop_assert_eq!(digest(&split), digest(&whole));
     }
 
@@ -83,14 +84,14 @@ proptest! {
         let crashed = engine.crash(lost.index(engine.unsynced() + 1));
         let store = LogStore::open(Arc::new(crashed.clone())).expect("opens after a crash");
         let mut state = open(&crashed);
-        let applied = state.mark().index;
+        let applied = state.position().index;
         prop_assert!(applied <= store.last_index(), "applied state never runs ahead of the log");
         // The leader resends the lost entries.
         let missing: Vec<LogEntry> = log[store.last_index() as usize..].to_vec();
         store.persist(missing, None, true).expect("memory does not fail");
         let again = store.entries(applied + 1, u64::MAX, usize::MAX).expect("reads");
         apply_all(&mut state, &again);
-        prop_assert_eq!(state.mark(), whole.mark());
+        prop_assert_eq!(state.position(), whole.position());
         prop_assert_eq!(digest(&state), digest(&whole));
     }
 
@@ -111,28 +112,31 @@ proptest! {
                 prop_assert_eq!(&row.events, &Commit::decode(&entry.data).expect("was encoded").events);
             }
         }
-        prop_assert_eq!(chain, state.mark().chain);
+        prop_assert_eq!(chain, state.position().chain);
     }
 }
 
 fn outcome(state: &mut StateStore, commit: &Commit) -> Outcome {
-    let index = state.mark().index + 1;
-    let applied = apply_all(state, &[entry(index, commit.term.max(state.mark().term), commit)]);
+    let index = state.position().index + 1;
+    let applied = apply_all(state, &[entry(index, commit.term.max(state.position().term), commit)]);
     applied[0].outcome.clone()
 }
 
 #[test]
 fn checks_come_in_the_order_of_the_design() {
     let mut state = open(&MemoryEngine::new());
-    let asked_first =
-        asked(moving("case/a", 1, 1, CommitId::NONE, "first"), request(1000, 1, "w/1", 1), "first answer");
+    let asked_first = with_request(
+        with_event("case/a", 1, 1, CommitId::NONE, "first"),
+        request(1000, 1, "w/1", 1),
+        "first answer",
+    );
     assert_eq!(outcome(&mut state, &asked_first), Outcome::Applied);
     let quarantine = SystemOp::Quarantine { entity: entity("case/a"), reason: "panics".into() };
     assert_eq!(outcome(&mut state, &system("quarantine", 2, 2, quarantine)), Outcome::Applied);
 
     // This commit fails every check: term, quarantine, base, message and timer. Each check takes precedence
     // over the later ones.
-    let mut bad = moving("case/a", 1, 3, CommitId { term: 9, counter: 9 }, "second");
+    let mut bad = with_event("case/a", 1, 3, CommitId { term: 9, counter: 9 }, "second");
     let missing = MessageKey {
         target: entity("case/a"),
         source: entity("case/b"),
@@ -147,12 +151,12 @@ fn checks_come_in_the_order_of_the_design() {
         generation: CommitId { term: 1, counter: 5 },
     };
     bad.timers = vec![TimerChange::Fire(unset)];
-    let repeated = asked(bad.clone(), request(1000, 1, "w/1", 1), "second answer");
+    let repeated = with_request(bad.clone(), request(1000, 1, "w/1", 1), "second answer");
     let Outcome::Duplicate(reply) = outcome(&mut state, &repeated) else {
         panic!("a known request is a duplicate")
     };
     assert_eq!(&reply.body[..], b"first answer");
-    let reused = asked(bad.clone(), request(1000, 1, "w/1", 2), "second answer");
+    let reused = with_request(bad.clone(), request(1000, 1, "w/1", 2), "second answer");
     assert_eq!(outcome(&mut state, &reused), Outcome::Fenced(FenceReason::RequestReused));
     assert_eq!(outcome(&mut state, &bad), Outcome::Fenced(FenceReason::Term));
     (bad.term, bad.id.term) = (2, 2);
@@ -169,31 +173,37 @@ fn checks_come_in_the_order_of_the_design() {
     bad.timers.clear();
     assert_eq!(outcome(&mut state, &bad), Outcome::Applied);
     // The same id from another principal is a different request.
-    let other = asked(moving("case/b", 2, 9, CommitId::NONE, "x"), request(1000, 1, "w/2", 7), "other");
+    let other =
+        with_request(with_event("case/b", 2, 9, CommitId::NONE, "x"), request(1000, 1, "w/2", 7), "other");
     assert_eq!(outcome(&mut state, &other), Outcome::Applied);
 }
 
 #[test]
 fn the_entrys_term_decides_and_an_old_leaders_entry_applies() {
     let mut state = open(&MemoryEngine::new());
-    let late = moving("case/a", 3, 1, CommitId::NONE, "decided in term 3");
+    let late = with_event("case/a", 3, 1, CommitId::NONE, "decided in term 3");
     let fenced = apply_all(&mut state, &[entry(1, 4, &late)]);
     assert_eq!(fenced[0].outcome, Outcome::Fenced(FenceReason::Term));
-    let old =
-        moving("case/a", 4, 1, CommitId::NONE, "proposed by the leader of term 4, committed by that of 5");
+    let old = with_event(
+        "case/a",
+        4,
+        1,
+        CommitId::NONE,
+        "proposed by the leader of term 4, committed by that of 5",
+    );
     let applied = apply_all(&mut state, &[entry(2, 4, &old)]);
     assert_eq!(applied[0].outcome, Outcome::Applied);
-    assert_eq!(state.mark().term, 4);
+    assert_eq!(state.position().term, 4);
 }
 
 #[test]
 fn a_commit_without_events_neither_moves_nor_creates_its_entity() {
     let mut state = open(&MemoryEngine::new());
-    let refused = asked(bare("case/a", 1, 1, CommitId::NONE), request(1000, 1, "w/1", 1), "refused");
+    let refused = with_request(bare("case/a", 1, 1, CommitId::NONE), request(1000, 1, "w/1", 1), "refused");
     assert_eq!(outcome(&mut state, &refused), Outcome::Applied);
     let view = state.reader().view();
     assert_eq!(view.entity(&entity("case/a")).expect("reads"), None);
-    assert_eq!(outcome(&mut state, &moving("case/a", 1, 2, CommitId::NONE, "x")), Outcome::Applied);
+    assert_eq!(outcome(&mut state, &with_event("case/a", 1, 2, CommitId::NONE, "x")), Outcome::Applied);
     let mut writes = bare("case/a", 1, 3, CommitId { term: 1, counter: 2 });
     writes.root = Some(common::inline(common::ROOT, "x"));
     assert!(matches!(writes.encode(), Err(StorageError::Corrupt { .. })));
@@ -203,11 +213,12 @@ fn a_commit_without_events_neither_moves_nor_creates_its_entity() {
 fn fenced_commits_leave_no_trace_but_in_the_journal() {
     let engine = MemoryEngine::new();
     let mut state = open(&engine);
-    let good = moving("case/a", 1, 1, CommitId::NONE, "x");
+    let good = with_event("case/a", 1, 1, CommitId::NONE, "x");
     assert_eq!(outcome(&mut state, &good), Outcome::Applied);
     let sizes = || [Cf::Entity, Cf::Row, Cf::Outbox, Cf::Timer, Cf::Request].map(|cf| engine.len(cf));
-    let (before, time) = (sizes(), state.mark().time_ms);
-    let mut bad = asked(moving("case/a", 1, 2, CommitId::NONE, "y"), request(1000, 1, "w/1", 1), "no");
+    let (before, time) = (sizes(), state.position().time_ms);
+    let mut bad =
+        with_request(with_event("case/a", 1, 2, CommitId::NONE, "y"), request(1000, 1, "w/1", 1), "no");
     bad.time_ms = 5_000_000;
     let key = MessageKey { target: entity("case/b"), source: entity("case/a"), commit: bad.id, place: 0 };
     bad.sent = vec![Message { key, hops: 0, answers: None, record: common::record(common::EVENT, "m") }];
@@ -218,7 +229,7 @@ fn fenced_commits_leave_no_trace_but_in_the_journal() {
         generation: bad.id,
     })];
     assert_eq!(outcome(&mut state, &bad), Outcome::Fenced(FenceReason::Base));
-    assert_eq!((sizes(), state.mark().time_ms), (before, time));
+    assert_eq!((sizes(), state.position().time_ms), (before, time));
     let row = &state.reader().view().journal(1, 1).expect("reads")[0];
     assert_eq!((row.outcome_code, row.entity.clone(), row.events.len()), (19, Some(entity("case/a")), 0));
 }
@@ -238,7 +249,7 @@ fn replicated_time_never_goes_back() {
 fn a_purge_is_honoured_within_its_batch_and_by_the_caches() {
     let mut state = open(&MemoryEngine::new());
     let ask = |counter: u64, ms: i64, hash: u8| {
-        asked(bare("case/a", 1, counter, CommitId::NONE), request(ms, 1, "w/1", hash), "done")
+        with_request(bare("case/a", 1, counter, CommitId::NONE), request(ms, 1, "w/1", hash), "done")
     };
     let purge = |counter, before_ms| system("purge", 1, counter, SystemOp::PurgeRequests { before_ms });
     let commits =
@@ -275,11 +286,11 @@ fn slices_end_at_markers_and_around_configuration_entries() {
     let marker = system("marker", 1, 2, SystemOp::Marker);
     let conf = LogEntry { index: 4, term: 1, kind: EntryKind::Configuration, data: "c".into() };
     let entries = [
-        entry(1, 1, &moving("case/a", 1, 1, CommitId::NONE, "x")),
+        entry(1, 1, &with_event("case/a", 1, 1, CommitId::NONE, "x")),
         entry(2, 1, &marker),
-        entry(3, 1, &moving("case/b", 1, 3, CommitId::NONE, "x")),
+        entry(3, 1, &with_event("case/b", 1, 3, CommitId::NONE, "x")),
         conf,
-        entry(5, 1, &moving("case/c", 1, 4, CommitId::NONE, "x")),
+        entry(5, 1, &with_event("case/c", 1, 4, CommitId::NONE, "x")),
     ];
     let slice = state.apply(&entries, 5).expect("applies");
     assert_eq!((slice.first, slice.last, slice.marker), (1, 2, Some(2)));
@@ -288,35 +299,35 @@ fn slices_end_at_markers_and_around_configuration_entries() {
     let slice = state.apply(&entries[3..], 5).expect("applies");
     assert_eq!((slice.first, slice.last), (4, 4));
     // Until its configuration is known, the entry is not written and apply cannot continue.
-    assert_eq!(state.reader().view().mark().expect("reads").index, 3);
+    assert_eq!(state.reader().view().position().expect("reads").index, 3);
     assert_eq!(state.reader().applied().0, 3);
     assert!(state.apply(&entries[4..], 5).is_err());
     state.set_conf_state("conf 1".into()).expect("memory does not fail");
-    let mark = state.reader().view().mark().expect("reads");
+    let mark = state.reader().view().position().expect("reads");
     assert_eq!((mark.index, &mark.conf_state[..], mark.commit), (4, &b"conf 1"[..], 5));
     assert_eq!(state.apply(&entries[4..], 5).expect("applies").last, 5);
-    assert_eq!(&state.reader().view().mark().expect("reads").conf_state[..], b"conf 1");
+    assert_eq!(&state.reader().view().position().expect("reads").conf_state[..], b"conf 1");
 }
 
 #[test]
 fn what_cannot_be_decoded_stops_apply_and_changes_nothing() {
     let engine = MemoryEngine::new();
     let mut state = open(&engine);
-    let good = entry(1, 1, &moving("case/a", 1, 1, CommitId::NONE, "x"));
+    let good = entry(1, 1, &with_event("case/a", 1, 1, CommitId::NONE, "x"));
     let mut rotten = good.data.to_vec();
     let last = rotten.len() - 1;
     rotten[last] ^= 1;
     let bad = LogEntry { index: 2, data: rotten.into(), ..good.clone() };
-    let mark = state.mark().clone();
+    let mark = state.position().clone();
     assert!(matches!(state.apply(&[good.clone(), bad], 2), Err(StorageError::Corrupt { .. })));
-    assert_eq!((state.mark(), engine.len(Cf::Journal)), (&mark, 0));
+    assert_eq!((state.position(), engine.len(Cf::Journal)), (&mark, 0));
     assert_eq!(state.apply(&[good], 1).expect("goes on where it stood").last, 1);
 }
 
 #[test]
 fn an_entry_out_of_order_is_refused() {
     let mut state = open(&MemoryEngine::new());
-    let commit = moving("case/a", 2, 1, CommitId::NONE, "x");
+    let commit = with_event("case/a", 2, 1, CommitId::NONE, "x");
     assert!(state.apply(&[entry(2, 2, &commit)], 2).is_err());
     assert!(state.apply(&[entry(1, 2, &commit)], 1).is_ok());
     assert!(state.apply(&[entry(2, 1, &commit)], 2).is_err(), "terms do not fall");
@@ -324,7 +335,7 @@ fn an_entry_out_of_order_is_refused() {
 
 #[test]
 fn commits_that_break_their_form_are_not_encoded() {
-    let good = || moving("case/a", 1, 1, CommitId::NONE, "abc");
+    let good = || with_event("case/a", 1, 1, CommitId::NONE, "abc");
     assert!(good().encode().is_ok());
     type Spoil = fn(&mut Commit);
     let breaks: [(&str, Spoil); 10] = [
@@ -375,7 +386,7 @@ fn commits_that_break_their_form_are_not_encoded() {
 
 #[test]
 fn a_kilobyte_command_makes_a_commit_of_little_more() {
-    let mut commit = moving(
+    let mut commit = with_event(
         "case/0192f0c4-7a00-7000-8000-000000000001",
         3,
         1_000_000,
@@ -387,8 +398,11 @@ fn a_kilobyte_command_makes_a_commit_of_little_more() {
     commit.root = Some(common::inline(common::ROOT, vec![1; 120]));
     let part = Value { tag: common::PART, body: Body::OfEvent { event: 0, start: 0, len: 1024 } };
     commit.parts = vec![okno_storage::commit::PartChange { part: "doc-17".into(), value: Some(part) }];
-    let commit =
-        asked(commit, request(1_790_000_000_000, 5, "workstation/okno-12-3", 1), "reply of some bytes");
+    let commit = with_request(
+        commit,
+        request(1_790_000_000_000, 5, "workstation/okno-12-3", 1),
+        "reply of some bytes",
+    );
     let bytes = commit.encode().expect("fits").len();
     // The bodies of the root and the reply account for 140 bytes.
     assert!(bytes < 1024 + 140 + 220, "{bytes} bytes");
@@ -400,7 +414,7 @@ proptest! {
     #[test]
     fn damaged_commits_are_refused(noise in proptest::collection::vec(any::<u8>(), 0..300), at in any::<prop::sample::Index>(), to in any::<u8>()) {
         prop_assert!(Commit::decode(&noise.into()).is_err());
-        let good = asked(moving("case/a", 1, 1, CommitId::NONE, "x"), request(1, 1, "w/1", 1), "r").encode().expect("fits");
+        let good = with_request(with_event("case/a", 1, 1, CommitId::NONE, "x"), request(1, 1, "w/1", 1), "r").encode().expect("fits");
         let mut bad = good.to_vec();
         let at = at.index(bad.len());
         prop_assume!(bad[at] != to);
@@ -416,7 +430,7 @@ fn reads_page_without_gaps_or_repeats() {
     let mut log = Vec::new();
     let mut base = CommitId::NONE;
     for n in 1..=20u64 {
-        let mut c = moving("case/a", 1, n, base, &format!("e{n}"));
+        let mut c = with_event("case/a", 1, n, base, &format!("e{n}"));
         base = c.id;
         let target = if n % 2 == 0 { "queue/1" } else { "case/b" };
         let key = MessageKey { target: entity(target), source: c.entity.clone(), commit: c.id, place: 0 };
@@ -456,8 +470,8 @@ fn reads_page_without_gaps_or_repeats() {
     );
     assert_eq!(view.journal(15, 2).expect("reads").iter().map(|j| j.index).collect::<Vec<_>>(), [16, 17]);
     // Later writes do not affect an existing view.
-    apply_all(&mut state, &[entry(21, 1, &moving("case/a", 1, 21, base, "later"))]);
-    assert_eq!(view.mark().expect("reads").index, 20);
+    apply_all(&mut state, &[entry(21, 1, &with_event("case/a", 1, 21, base, "later"))]);
+    assert_eq!(view.position().expect("reads").index, 20);
     assert!(engine.stats().iter().any(|(name, value)| *name == "memory_writes" && *value >= 2));
 }
 
@@ -471,7 +485,7 @@ fn entities_of_a_kind_are_listed_and_read_piece_by_piece() {
     let mut state = open(&MemoryEngine::new());
     let names = ["channel/b", "case/x", "channel/a", "channel/a-1", "channels/z", "queue/q", "channel/a.b"];
     for (name, counter) in names.into_iter().zip(1..) {
-        let mut commit = moving(name, 1, counter, CommitId::NONE, name);
+        let mut commit = with_event(name, 1, counter, CommitId::NONE, name);
         commit.parts = ["p1", "p2", "q1"].map(part_of).to_vec();
         assert_eq!(outcome(&mut state, &commit), Outcome::Applied);
     }

@@ -1,6 +1,6 @@
 //! Tests the blob store: stored files are read back, corruption is detected, and partial files resume.
 
-use okno_storage::files::{FileError, Files, Id, Key, PIECE_BYTES};
+use okno_storage::files::{CHUNK_BYTES, FileError, Files, Id, Key};
 use sha2::{Digest, Sha256};
 use std::{
     fs,
@@ -25,7 +25,7 @@ fn what_is_kept_comes_back_from_any_place_and_lies_sealed() {
     let data = tempfile::tempdir().unwrap();
     let files = Files::open(data.path(), KEY).unwrap();
     let mut ids = Vec::new();
-    for size in [0, 1, PIECE_BYTES - 1, PIECE_BYTES, PIECE_BYTES + 1, 3 * PIECE_BYTES + 17] {
+    for size in [0, 1, CHUNK_BYTES - 1, CHUNK_BYTES, CHUNK_BYTES + 1, 3 * CHUNK_BYTES + 17] {
         let plain = bytes(size);
         let (id, kept) = files.put(None, &plain[..]).unwrap();
         assert_eq!((id, kept), (Sha256::digest(&plain).into(), size as u64));
@@ -51,17 +51,17 @@ fn what_is_kept_comes_back_from_any_place_and_lies_sealed() {
 fn every_kind_of_damage_is_noticed() {
     let data = tempfile::tempdir().unwrap();
     let files = Files::open(data.path(), KEY).unwrap();
-    let (id, _) = files.put(None, &bytes(2 * PIECE_BYTES + 5)[..]).unwrap();
+    let (id, _) = files.put(None, &bytes(2 * CHUNK_BYTES + 5)[..]).unwrap();
     let (other, _) = files.put(None, &bytes(9)[..]).unwrap();
     let sound = fs::read(files.path(&id)).unwrap();
     let mut damaged =
         vec![Vec::new(), sound[..sound.len() - 1].to_vec(), fs::read(files.path(&other)).unwrap()];
-    for at in [0, 9, 41, 60, PIECE_BYTES + 100, sound.len() - 70, sound.len() - 1] {
+    for at in [0, 9, 41, 60, CHUNK_BYTES + 100, sound.len() - 70, sound.len() - 1] {
         damaged.push(sound.clone());
         damaged.last_mut().unwrap()[at] ^= 1;
     }
     damaged.push(sound.clone());
-    damaged.last_mut().unwrap()[40..40 + 2 * (PIECE_BYTES + 28)].rotate_left(PIECE_BYTES + 28);
+    damaged.last_mut().unwrap()[40..40 + 2 * (CHUNK_BYTES + 28)].rotate_left(CHUNK_BYTES + 28);
     for (case, bytes) in damaged.iter().enumerate() {
         fs::write(files.path(&id), bytes).unwrap();
         assert!(matches!(all(&files, &id), Err(FileError::Damaged(_))), "{case}");
@@ -73,7 +73,7 @@ fn every_kind_of_damage_is_noticed() {
 fn a_partial_goes_on_behind_what_still_proves_and_uses_no_nonce_twice() {
     let data = tempfile::tempdir().unwrap();
     let files = Files::open(data.path(), KEY).unwrap();
-    let (name, plain) = ([1; 32], bytes(4 * PIECE_BYTES + 999));
+    let (name, plain) = ([1; 32], bytes(4 * CHUNK_BYTES + 999));
     let path = data.path().join("blobs/partial").join(hex::encode(name));
     for piece in plain.chunks(50_000) {
         files.partial(&name).unwrap().append(piece).unwrap();
@@ -82,20 +82,20 @@ fn a_partial_goes_on_behind_what_still_proves_and_uses_no_nonce_twice() {
     // Simulate a power failure: the end is torn, and a block in the middle never reached the disk.
     let mut before = fs::read(&path).unwrap();
     before.truncate(before.len() - 5);
-    before[PIECE_BYTES + 4_096..PIECE_BYTES + 8_192].fill(0);
+    before[CHUNK_BYTES + 4_096..CHUNK_BYTES + 8_192].fill(0);
     fs::write(&path, &before).unwrap();
     let mut partial = files.partial(&name).unwrap();
-    assert_eq!(partial.size(), 4 * PIECE_BYTES as u64);
-    partial.append(&plain[4 * PIECE_BYTES..]).unwrap();
-    let nonce = |bytes: &[u8]| bytes[40 + 4 * (PIECE_BYTES + 28)..][..12].to_vec();
+    assert_eq!(partial.size(), 4 * CHUNK_BYTES as u64);
+    partial.append(&plain[4 * CHUNK_BYTES..]).unwrap();
+    let nonce = |bytes: &[u8]| bytes[40 + 4 * (CHUNK_BYTES + 28)..][..12].to_vec();
     assert_ne!(nonce(&before), nonce(&fs::read(&path).unwrap()));
     assert!(matches!(partial.finish(), Err(FileError::Damaged(_))));
     let mut partial = files.partial(&name).unwrap();
-    assert_eq!(partial.size(), PIECE_BYTES as u64);
-    partial.append(&plain[PIECE_BYTES..]).unwrap();
+    assert_eq!(partial.size(), CHUNK_BYTES as u64);
+    partial.append(&plain[CHUNK_BYTES..]).unwrap();
     let whole = partial.finish().unwrap();
     let id = *whole.id();
-    files.keep(whole).unwrap();
+    files.store(whole).unwrap();
     assert_eq!(all(&files, &id).unwrap(), plain);
 
     files.partial(&name).unwrap().append(b"left").unwrap();

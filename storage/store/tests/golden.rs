@@ -6,7 +6,8 @@
 //! changed; a new version adds one. `OKNO_WRITE_GOLDEN=1` writes missing files.
 
 use crate::common::{
-    self, apply_all, asked, bare, entity, entry, genesis, inline, members, moving, record, request, system,
+    self, apply_all, bare, entity, entry, genesis, inline, members, record, request, system, with_event,
+    with_request,
 };
 use okno_storage::{
     commit::{
@@ -15,7 +16,7 @@ use okno_storage::{
     },
     engine::{Batch, Cf, Engine, Read, Sync},
     error::StorageError,
-    identity::{Identity, IdentityMedium, IdentityRecord, Later, Member},
+    identity::{Identity, IdentityExt, IdentityMedium, IdentityRecord, Member},
     level,
     log::{EntryKind, HardState, LogEntry, LogStore},
     members::{MemberChange, Members},
@@ -49,7 +50,7 @@ fn to_hex(bytes: &[u8]) -> String {
 /// Builds a commit that uses every field available to a domain entity.
 fn full_commit() -> Commit {
     let before = CommitId { term: 1, counter: 1 };
-    let mut c = moving("case/0192f0c4", 1, 300, before, "event body");
+    let mut c = with_event("case/0192f0c4", 1, 300, before, "event body");
     c.time_ms = 1_790_000_000_000;
     c.events.push(record(okno_storage::commit::RecordTag { kind: 40, version: 3 }, "second"));
     c.root = Some(Value { tag: common::ROOT, body: Body::OfEvent { event: 1, start: 1, len: 4 } });
@@ -91,7 +92,7 @@ fn full_commit() -> Commit {
         TimerChange::Clear(timer("a", before)),
         TimerChange::Fire(timer("b", before)),
     ];
-    let mut c = asked(c, request(1_790_000_000_000, 7, "workstation/window-3", 5), "reply");
+    let mut c = with_request(c, request(1_790_000_000_000, 7, "workstation/window-3", 5), "reply");
     let other = okno_storage::commit::RememberedReply {
         request: request(1_790_000_000_001, 8, "portal/1", 6),
         reply: record(common::REPLY, "other"),
@@ -152,9 +153,9 @@ fn commits_of_version_2() {
     let other = full_commit();
     let (old, new) = (other.encode().expect("fits"), other.encode_at(level::FEATURE_LEVEL).expect("fits"));
     assert_eq!((old, level::needed_by(&new)), (new.clone(), 1), "everything else stays as it was");
-    let mut spoilt = note.clone();
-    spoilt.events.push(record(common::EVENT, "more"));
-    assert!(spoilt.encode().is_err(), "a note is the commit's only event");
+    let mut invalid = note.clone();
+    invalid.events.push(record(common::EVENT, "more"));
+    assert!(invalid.encode().is_err(), "a note is the commit's only event");
     let mut disguised = new.to_vec();
     disguised[5] = 2;
     reseal(&mut disguised);
@@ -201,7 +202,7 @@ fn identity_of_version_1() {
 
 /// Builds a log that produces every kind of row when applied.
 fn store_log() -> Vec<LogEntry> {
-    let mut a = moving("case/a", 1, 1, CommitId::NONE, "case opened");
+    let mut a = with_event("case/a", 1, 1, CommitId::NONE, "case opened");
     a.time_ms = 1_000_000;
     a.parts = vec![PartChange { part: "p".into(), value: Some(inline(common::PART, "part")) }];
     a.rows = vec![
@@ -223,10 +224,10 @@ fn store_log() -> Vec<LogEntry> {
         generation: a.id,
     })];
     let buried = key(0);
-    let a = asked(a, request(1_000_000, 1, "workstation/1", 1), "opened");
+    let a = with_request(a, request(1_000_000, 1, "workstation/1", 1), "opened");
     let commits = [
         a,
-        moving("case/a", 1, 2, CommitId { term: 1, counter: 77 }, "fenced"),
+        with_event("case/a", 1, 2, CommitId { term: 1, counter: 77 }, "fenced"),
         system("founding", 1, 3, SystemOp::Found { cluster: Uuid::from_u128(0xABCD), members: members() }),
         system(
             "quarantine",
@@ -236,7 +237,11 @@ fn store_log() -> Vec<LogEntry> {
         ),
         system("dead", 1, 5, SystemOp::BuryMessage { message: buried, reason: "no such queue".into() }),
         system("level", 1, 6, SystemOp::Level { level: 2 }),
-        asked(bare("case/c", 1, 7, CommitId::NONE), request(1_000_001, 2, "workstation/1", 2), "refused"),
+        with_request(
+            bare("case/c", 1, 7, CommitId::NONE),
+            request(1_000_001, 2, "workstation/1", 2),
+            "refused",
+        ),
     ];
     let mut log: Vec<LogEntry> = commits.iter().zip(1..).map(|(c, index)| entry(index, 1, c)).collect();
     log.push(LogEntry { index: 8, term: 2, kind: EntryKind::Normal, data: Default::default() });
@@ -285,13 +290,17 @@ fn load(text: &str) -> MemoryEngine {
 /// effect from the entry after the one that raises it, however the log is batched.
 #[test]
 fn journal_rows_of_version_2() {
-    let told = |counter, name: &str, time_ms| {
-        let commit = Commit { time_ms, ..moving(name, 1, counter, CommitId::NONE, "accepted") };
-        asked(commit, request(1_000_000, counter, "operator/anna", 1), "reply")
+    let synced = |counter, name: &str, time_ms| {
+        let commit = Commit { time_ms, ..with_event(name, 1, counter, CommitId::NONE, "accepted") };
+        with_request(commit, request(1_000_000, counter, "operator/anna", 1), "reply")
     };
     let raise = system("level", 1, 3, SystemOp::Level { level: level::REQUESTS_IN_JOURNAL });
-    let commits =
-        [told(1, "case/a", 9_000_000), told(2, "case/b", 1_000_000), raise, told(4, "case/c", 1_000_000)];
+    let commits = [
+        synced(1, "case/a", 9_000_000),
+        synced(2, "case/b", 1_000_000),
+        raise,
+        synced(4, "case/c", 1_000_000),
+    ];
     let log: Vec<LogEntry> = commits.iter().zip(1..).map(|(commit, index)| entry(index, 1, commit)).collect();
     let (made, one_by_one) = (MemoryEngine::new(), MemoryEngine::new());
     apply_all(&mut common::open(&made), &log);
@@ -337,7 +346,7 @@ fn a_store_of_version_1() {
     assert_eq!(store.entries(1, 99, usize::MAX).expect("reads"), log);
     assert_eq!(store.hard_state().expect("reads"), hard_state);
     let state = StateStore::open(Arc::new(engine), genesis()).expect("version 1 opens for ever");
-    let mark = state.mark();
+    let mark = state.position();
     assert_eq!((mark.index, mark.term, mark.time_ms, mark.commit), (9, 2, 1_000_000, 9));
     assert_eq!(&mark.conf_state[..], b"conf 9");
     let view = state.reader().view();
@@ -382,13 +391,17 @@ fn a_newer_version_stops_apply_instead_of_being_skipped() {
     let entry = LogEntry { index: 1, term: 1, kind: EntryKind::Normal, data: data.into() };
     let mut state = common::open(&MemoryEngine::new());
     assert!(matches!(state.apply(&[entry], 1), Err(StorageError::Newer { version: 3, .. })));
-    assert_eq!(state.mark().index, 0);
+    assert_eq!(state.position().index, 0);
 }
 
 #[test]
 fn identity_of_version_2() {
-    let later =
-        Later { generation: 3, genesis: Some([9; 32]), pins: vec![(4, Uuid::from_u128(0xF))], joined: true };
+    let later = IdentityExt {
+        generation: 3,
+        genesis: Some([9; 32]),
+        pins: vec![(4, Uuid::from_u128(0xF))],
+        joined: true,
+    };
     let record = IdentityRecord { later, ..identity_record() };
     let made = MemoryIdentity::new();
     Identity::create(Box::new(made.clone()), record.clone()).expect("memory does not fail");

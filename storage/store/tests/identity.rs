@@ -75,9 +75,9 @@ fn both_slots_rotten_is_an_error_that_names_them() {
     let medium = MemoryIdentity::new();
     let mut identity = Identity::create(Box::new(medium.clone()), record()).expect("first time");
     identity.update(|r| r.term = 6).expect("memory does not fail");
-    medium.rot(0, 30);
+    medium.corrupt(0, 30);
     assert_eq!(open(&medium).expect("slot 1 is whole").record().term, 6);
-    medium.rot(1, 30);
+    medium.corrupt(1, 30);
     let Err(error) = open(&medium) else { panic!("nothing is whole") };
     let text = error.to_string();
     assert!(text.contains("slot 0") && text.contains("slot 1"), "{text}");

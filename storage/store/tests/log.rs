@@ -155,9 +155,9 @@ proptest! {
 }
 
 /// Applies the entries to the store, since truncation may not pass the applied index.
-fn say_applied(engine: &MemoryEngine, log: &[LogEntry]) {
+fn mark_applied(engine: &MemoryEngine, log: &[LogEntry]) {
     let mut state = common::open(engine);
-    let from = usize::try_from(state.mark().index).expect("small");
+    let from = usize::try_from(state.position().index).expect("small");
     common::apply_all(&mut state, &log[from..]);
 }
 
@@ -173,7 +173,7 @@ fn a_cut_goes_no_further_than_what_is_applied() {
     let all = empty_entries(30);
     log.persist(all.clone(), None, true).expect("memory does not fail");
     assert!(log.cut(1).is_err(), "nothing is applied");
-    say_applied(&engine, &all[..20]);
+    mark_applied(&engine, &all[..20]);
     assert!(log.cut(21).is_err());
     assert_eq!(log.first_index(), 1, "a refusal changes nothing");
     assert_eq!(log.cut(20).expect("cuts"), 20);
@@ -186,7 +186,7 @@ fn a_cut_goes_no_further_than_what_is_applied() {
         assert!(log.persist(all[19..].to_vec(), None, true).is_err(), "what is cut is not written again");
     }
     // Truncate the whole log, then append to it.
-    say_applied(&engine, &all);
+    mark_applied(&engine, &all);
     let log = open(&engine);
     assert_eq!(log.cut(30).expect("cuts"), 30);
     assert_eq!((log.first_index(), log.last_index(), log.term(30).expect("reads")), (31, 30, Some(4)));
@@ -198,11 +198,11 @@ fn a_cut_goes_no_further_than_what_is_applied() {
 fn a_long_cut_is_made_in_steps() {
     let engine = MemoryEngine::new();
     let log = open(&engine);
-    let count = okno_storage::log::CUT_ENTRIES_MAX + 10;
+    let count = okno_storage::log::TRUNCATE_ENTRIES_MAX + 10;
     let all = empty_entries(count);
     log.persist(all.clone(), None, true).expect("memory does not fail");
-    say_applied(&engine, &all);
-    assert_eq!(log.cut(count).expect("cuts"), okno_storage::log::CUT_ENTRIES_MAX);
+    mark_applied(&engine, &all);
+    assert_eq!(log.cut(count).expect("cuts"), okno_storage::log::TRUNCATE_ENTRIES_MAX);
     assert_eq!(log.cut(count).expect("cuts"), count);
     assert_eq!(engine.len(Cf::Log), 0);
 }
@@ -213,7 +213,7 @@ fn reading_goes_on_while_the_head_is_cut() {
     let engine = MemoryEngine::new();
     let all = empty_entries(3_000);
     open(&engine).persist(all.clone(), None, true).expect("memory does not fail");
-    say_applied(&engine, &all);
+    mark_applied(&engine, &all);
     let log = open(&engine);
     std::thread::scope(|scope| {
         let reader = scope.spawn(|| {
@@ -246,7 +246,7 @@ proptest! {
             let new: Vec<_> = empty_entries(last + count).split_off(usize::try_from(last).expect("small"));
             log.persist(new.clone(), None, true).expect("memory does not fail");
             all.extend(new);
-            say_applied(&engine, &all);
+            mark_applied(&engine, &all);
             let through = log.last_index().saturating_sub(back);
             let before = cut;
             cut = log.cut(through).expect("applied").max(cut);

@@ -91,14 +91,14 @@ fn the_table_is_written_with_its_entry() {
     // needed again.
     assert_eq!(engine.unsynced(), 0);
     let kept = open(&engine.crash(0));
-    assert_eq!((kept.mark().index, &kept.mark().conf_state[..]), (2, &b"conf 2"[..]));
+    assert_eq!((kept.position().index, &kept.position().conf_state[..]), (2, &b"conf 2"[..]));
     assert_eq!(kept.members().expect("reads"), expected);
     // A change that the table refuses has no effect.
     let again = LogEntry { index: 3, ..change };
     state.apply(&[again], 3).expect("applies");
     assert!(state.set_configuration(Bytes::from_static(b"conf 3"), Some(&add(4))).is_err());
     state.set_configuration(Bytes::from_static(b"conf 2"), None).expect("an entry that changes nothing");
-    assert_eq!((state.mark().index, state.members().expect("reads")), (3, expected));
+    assert_eq!((state.position().index, state.members().expect("reads")), (3, expected));
 }
 
 #[test]

@@ -71,14 +71,14 @@ fn forbid_priorities() {
 fn nice() -> i32 {
     let stat = std::fs::read_to_string("/proc/thread-self/stat").expect("Linux");
     // proc(5): nice is field 19; the name in brackets is field 2.
-    let behind = stat.rsplit_once(')').expect("a name").1;
-    behind.split_whitespace().nth(16).expect("a field").parse().expect("a number")
+    let rest = stat.rsplit_once(')').expect("a name").1;
+    rest.split_whitespace().nth(16).expect("a field").parse().expect("a number")
 }
 
 #[test]
 fn a_thread_stands_back_alone() {
     let before = nice();
-    let lowered = std::thread::spawn(|| (priority::lower(0), priority::last_at_the_disk(), nice()));
+    let lowered = std::thread::spawn(|| (priority::lower(0), priority::set_idle_io(), nice()));
     assert_eq!(lowered.join().expect("it ends"), (true, true, before.max(10)));
     assert_eq!(nice(), before);
 }
@@ -92,7 +92,7 @@ fn a_refused_priority_is_told_once_and_stops_nothing() {
         for name in ["one", "two"] {
             RocksEngine::open(root.path().join(name), &RocksOptions::default()).expect("opened all the same");
         }
-        assert!(!priority::lower(0) && !priority::last_at_the_disk());
+        assert!(!priority::lower(0) && !priority::set_idle_io());
     });
     assert_eq!(warnings.load(Ordering::Relaxed), 1);
 }

@@ -46,9 +46,9 @@ fn one_survivor_becomes_a_cluster_with_all_its_log_held() {
     let options = RocksOptions::default();
     let mut survivor = Survivor::open(dir.path(), &options).expect("opens");
     assert!(Survivor::open(dir.path(), &options).is_err(), "one at a time");
-    let report = survivor.look().expect("looks");
+    let report = survivor.inspect().expect("looks");
     assert_eq!((report.applied, report.log_last, report.log_last_term), (30, 40, 1));
-    assert_eq!((report.cluster, report.node_id, report.given_up), (OLD, 2, vec![1, 3]));
+    assert_eq!((report.cluster, report.node_id, report.abandoned), (OLD, 2, vec![1, 3]));
     assert_eq!(survivor.record(), &record(2), "a look changes nothing");
     let incarnation = Uuid::from_u128(77);
     let recovered = survivor.recover(NEW, incarnation, None).expect("recovers");
@@ -72,7 +72,7 @@ fn one_survivor_becomes_a_cluster_with_all_its_log_held() {
     assert_eq!(log.hard_state().expect("reads").term, found.term);
     let state = StateStore::open(Arc::new(engine), genesis()).expect("opens");
     assert_eq!(
-        (state.mark().index, state.mark().commit, &state.mark().conf_state[..]),
+        (state.position().index, state.position().commit, &state.position().conf_state[..]),
         (40, 40, &[8u8, 2][..])
     );
     let view = state.reader().view();
@@ -124,14 +124,14 @@ fn copies_become_members_of_one_new_cluster() {
         let state = common::open(&engine);
         assert_eq!(state.members().expect("reads").removed, [1, 2, 3]);
         digests.push(state.reader().view().digest().expect("reads"));
-        for wrong in [
+        for invalid in [
             RecoverPlan { cluster: OLD, ..plan.clone() },
             RecoverPlan { generation: 1, ..plan.clone() },
             RecoverPlan { node_id: 4, ..plan.clone() },
             RecoverPlan { members: vec![], ..plan.clone() },
             RecoverPlan { members: vec![member(5), member(5)], node_id: 5, ..plan },
         ] {
-            assert!(convert(&engine, &wrong, &record(2)).is_err(), "{wrong:?}");
+            assert!(convert(&engine, &invalid, &record(2)).is_err(), "{invalid:?}");
         }
     }
     assert!(digests.windows(2).all(|w| w[0] == w[1]));

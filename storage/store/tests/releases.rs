@@ -66,7 +66,7 @@ fn genesis(record: &IdentityRecord) -> Genesis {
     Genesis { chain: record.genesis_chain(), conf_state: bytes::Bytes::new() }
 }
 
-fn judge(release: &Release, directory: &Path, engine: Arc<dyn Engine>) {
+fn check(release: &Release, directory: &Path, engine: Arc<dyn Engine>) {
     let version = release.version;
     let record = identity(directory);
     assert_eq!((record.node_id, record.members.len(), record.pins.len()), (1, 1, 1), "{version}");
@@ -79,7 +79,7 @@ fn judge(release: &Release, directory: &Path, engine: Arc<dyn Engine>) {
         okno_storage::commit::Commit::decode(&entry.data).expect("every commit decodes for ever");
     }
     let state = StateStore::open(engine, genesis(&record)).expect("every release's state opens for ever");
-    let mark = state.mark();
+    let mark = state.position();
     assert_eq!((mark.index, &hex::encode(mark.chain)[..]), (release.applied, release.chain), "{version}");
     assert_eq!(state.reader().level(), release.level, "{version}");
     let view = state.reader().view();
@@ -107,13 +107,13 @@ fn what_every_release_wrote_opens_and_comes_to_the_same() {
         let directory = copy(release.version);
         let database = directory.path().join("db");
         let options = RocksOptions::default();
-        let looking = RocksEngine::open_read_only(&database, &options).expect("opens for looking at");
-        judge(release, directory.path(), Arc::new(looking));
+        let read_only = RocksEngine::open_read_only(&database, &options).expect("opens for looking at");
+        check(release, directory.path(), Arc::new(read_only));
         assert_eq!(RocksEngine::log_tail(&database, &options).expect("reads"), LogTail::Whole);
         // Open it for writing twice, so that the second pass also reads what the current code wrote.
         for _ in 0..2 {
             let engine = Arc::new(RocksEngine::open(&database, &options).expect("opens for writing"));
-            judge(release, directory.path(), engine.clone());
+            check(release, directory.path(), engine.clone());
             engine.flush().expect("a disk that works");
         }
     }

@@ -10,7 +10,7 @@ use okno_storage::{
     log::{EntryKind, HardState, LogEntry, LogStore},
     memory::MemoryEngine,
     rocks::{LogTail, RocksEngine, RocksOptions, StorageSection},
-    state::{AppliedMark, StateStore},
+    state::{AppliedPosition, StateStore},
 };
 use proptest::{prelude::*, strategy::ValueTree, test_runner::TestRunner};
 use std::{
@@ -58,7 +58,7 @@ proptest! {
             }
             apply_all(&mut state, entries);
         }
-        prop_assert_eq!(state.mark(), expected.mark());
+        prop_assert_eq!(state.position(), expected.position());
         prop_assert_eq!(digest(&state), digest(&expected));
     }
 }
@@ -148,7 +148,7 @@ fn a_cut_write_ahead_log_leaves_a_prefix() {
     let mut chains = vec![genesis().chain];
     for entry in &log {
         apply_all(&mut reference, std::slice::from_ref(entry));
-        chains.push(reference.mark().chain);
+        chains.push(reference.position().chain);
     }
     for flush_at in [None, Some(10)] {
         let dir = tempfile::tempdir().expect("temporary directory");
@@ -178,7 +178,7 @@ fn a_cut_write_ahead_log_leaves_a_prefix() {
             let engine = rocks(&at);
             let store = LogStore::open(Arc::new(engine.clone())).expect("opens");
             let mut state = open(&engine);
-            let mark = state.mark().clone();
+            let mark = state.position().clone();
             assert!(mark.index <= store.last_index(), "applied {} of {}", mark.index, store.last_index());
             assert!(mark.index == 0 || mark.chain == chains[usize::try_from(mark.index).expect("small")]);
             assert!(keep < length || store.last_index() == synced, "nothing synced is lost");
@@ -217,11 +217,11 @@ fn a_rotten_write_ahead_log_never_gives_wrong_rows() {
         // Inspection reports the corruption and changes nothing, not even data that recovery would discard.
         let tail = RocksEngine::log_tail(&at, &RocksOptions::default());
         assert!(matches!(tail, Ok(LogTail::Damaged(_))), "{tail:?}");
-        let looked = RocksEngine::open_read_only(&at, &RocksOptions::default());
-        drop(looked.inspect_err(|error| assert!(error.is_rot(), "{error}")));
+        let inspected = RocksEngine::open_read_only(&at, &RocksOptions::default());
+        drop(inspected.inspect_err(|error| assert!(error.is_local_corruption(), "{error}")));
         assert_eq!(fs::read(&wal).expect("reads"), bytes);
         match RocksEngine::open(&at, &RocksOptions::default()) {
-            Err(error) => assert!(error.is_rot(), "{error}"),
+            Err(error) => assert!(error.is_local_corruption(), "{error}"),
             Ok(engine) => {
                 let found = LogStore::open(Arc::new(engine)).expect("opens");
                 let entries = found.entries(1, u64::MAX, usize::MAX).expect("reads");
@@ -246,15 +246,15 @@ fn a_rotten_or_missing_table_is_told_as_damage() {
     }
     engine.flush().expect("writes");
     drop(engine);
-    let looked = RocksEngine::open_read_only(&live, &RocksOptions::default()).expect("opens");
+    let inspected = RocksEngine::open_read_only(&live, &RocksOptions::default()).expect("opens");
     assert_eq!(
-        looked.get(Cf::Row, &7u32.to_be_bytes()).expect("reads").map(|value| value.len()),
+        inspected.get(Cf::Row, &7u32.to_be_bytes()).expect("reads").map(|value| value.len()),
         Some(1_000)
     );
     let mut batch = Batch::default();
     batch.put(Cf::Row, b"k".to_vec(), b"v".to_vec());
-    assert!(looked.write(batch, Sync::Yes).is_err(), "looking writes nothing");
-    drop(looked);
+    assert!(inspected.write(batch, Sync::Yes).is_err(), "looking writes nothing");
+    drop(inspected);
     let tables = fs::read_dir(&live).expect("reads").map(|file| file.expect("reads").path());
     let table = tables
         .filter(|path| path.extension().is_some_and(|extension| extension == "sst"))
@@ -269,17 +269,17 @@ fn a_rotten_or_missing_table_is_told_as_damage() {
     };
     let error =
         RocksEngine::open(&live, &RocksOptions::default()).and_then(read).expect_err("a checksum fails");
-    assert!(error.is_rot(), "{error}");
+    assert!(error.is_local_corruption(), "{error}");
     fs::remove_file(&table).expect("removes");
     let error = RocksEngine::open(&live, &RocksOptions::default()).map(drop).expect_err("a table is missing");
-    assert!(error.is_rot(), "{error}");
+    assert!(error.is_local_corruption(), "{error}");
     fs::write(&table, whole).expect("writes");
     RocksEngine::open(&live, &RocksOptions::default()).and_then(read).expect("whole again");
     fs::remove_file(live.join("CURRENT"))
         .and_then(|()| fs::write(live.join("CURRENT"), "MANIFEST-999999\n"))
         .expect("writes");
     let error = RocksEngine::open(&live, &RocksOptions::default()).map(drop).expect_err("no such manifest");
-    assert!(error.is_rot(), "{error}");
+    assert!(error.is_local_corruption(), "{error}");
 }
 
 #[test]
@@ -333,12 +333,12 @@ const COMMITTED_AT_ONCE: usize = 3;
 /// entry.
 fn is_of_one_index(copy: &Path, log: &[LogEntry]) -> u64 {
     let copy = open(&rocks(copy));
-    let index = copy.mark().index;
+    let index = copy.position().index;
     let applied = usize::try_from(index).expect("small");
     let mut expected = open(&MemoryEngine::new());
     apply_all(&mut expected, &log[..applied]);
     let known = applied.next_multiple_of(COMMITTED_AT_ONCE).min(log.len()) as u64;
-    assert_eq!(*copy.mark(), AppliedMark { commit: known, ..expected.mark().clone() });
+    assert_eq!(*copy.position(), AppliedPosition { commit: known, ..expected.position().clone() });
     assert_eq!(digest(&copy), digest(&expected), "at {index}");
     index
 }

@@ -1,7 +1,7 @@
 //! Tests that a scrub reads everything, in steps of any size, and finds corruption, broken hash chains and
 //! orphaned rows.
 
-use crate::common::{self, apply_all, entity, entry, moving, open, record};
+use crate::common::{self, apply_all, entity, entry, open, record, with_event};
 use okno_storage::{
     commit::{CommitId, RowChange, TimerChange, TimerKey},
     engine::{Batch, Cf, Engine, Read, Sync},
@@ -9,7 +9,7 @@ use okno_storage::{
     keys,
     log::LogEntry,
     memory::MemoryEngine,
-    scrub::{Pass, Seen},
+    scrub::{Pass, ScrubStats},
 };
 use std::ops::ControlFlow;
 
@@ -20,7 +20,7 @@ fn store() -> MemoryEngine {
     let entries: Vec<LogEntry> = (1..=20)
         .map(|n| {
             let name = format!("case/{n}");
-            let mut commit = moving(&name, 1, n, CommitId::NONE, "opened");
+            let mut commit = with_event(&name, 1, n, CommitId::NONE, "opened");
             commit.rows = vec![RowChange {
                 table: 3,
                 key: format!("office-{n}").into_bytes().into(),
@@ -37,11 +37,11 @@ fn store() -> MemoryEngine {
 }
 
 /// Runs a complete pass, with a fresh view for each step.
-fn pass(engine: &MemoryEngine, budget: usize) -> Result<Seen, StorageError> {
+fn pass(engine: &MemoryEngine, budget: usize) -> Result<ScrubStats, StorageError> {
     let mut pass = Pass::default();
     for _ in 0..10_000 {
         if pass.step(&*engine.view(), budget)? {
-            return Ok(pass.seen().clone());
+            return Ok(pass.stats().clone());
         }
     }
     panic!("a pass of a small store ends");
@@ -89,7 +89,7 @@ fn what_changes_meanwhile_disturbs_nothing() {
         batch.delete_range(Cf::Timer, Vec::new(), keys::END.to_vec());
     });
     while !running.step(&*engine.view(), 200).expect("sound") {}
-    assert_eq!(running.seen().orphans, 0);
+    assert_eq!(running.stats().orphans, 0);
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn rows_without_their_owner_are_told_and_are_no_rot() {
     change(&engine, |batch| batch.delete(Cf::Entity, keys::root(&gone)));
     let seen = pass(&engine, 1_000).expect("no rot");
     assert_eq!(seen.orphans, 2, "{seen:?}");
-    assert!(seen.orphans_told.iter().all(|text| text.contains("case/7")), "{seen:?}");
+    assert!(seen.orphan_samples.iter().all(|text| text.contains("case/7")), "{seen:?}");
     change(&engine, |batch| batch.delete(Cf::Journal, keys::journal(20).to_vec()));
     assert_eq!(pass(&engine, 1_000).expect("the chain only ends earlier").orphans, 3);
 }
@@ -151,7 +151,7 @@ fn rot_in_a_table_file_is_found() {
         let engine = RocksEngine::open(path, &RocksOptions::default())?;
         let mut pass = Pass::default();
         while !pass.step(&*engine.view(), 1_000)? {}
-        Ok::<Seen, StorageError>(pass.seen().clone())
+        Ok::<ScrubStats, StorageError>(pass.stats().clone())
     };
     let sound = copy();
     let seen = scrub(sound.path()).expect("sound");
@@ -162,14 +162,14 @@ fn rot_in_a_table_file_is_found() {
         if !name.to_string_lossy().ends_with(".sst") || !from.join(&name).exists() {
             continue;
         }
-        let rotten = copy();
-        let path = rotten.path().join(&name);
+        let corrupted = copy();
+        let path = corrupted.path().join(&name);
         let mut bytes = std::fs::read(&path).expect("read");
         // Corrupt the first block, which holds rows. The smallest table has barely a hundred bytes of them.
         bytes[10] ^= 1;
         std::fs::write(&path, bytes).expect("written");
-        let error = scrub(rotten.path()).expect_err("a block's checksum does not match");
-        assert!(error.is_rot(), "{name:?}: {error}");
+        let error = scrub(corrupted.path()).expect_err("a block's checksum does not match");
+        assert!(error.is_local_corruption(), "{name:?}: {error}");
         tried += 1;
     }
     assert!(tried >= 5, "{tried} table files");

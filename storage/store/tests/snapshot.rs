@@ -10,7 +10,8 @@ use okno_storage::{
     log::{HardState, LogEntry, LogStore},
     memory::{MemoryEngine, MemoryIdentity},
     snapshot::{
-        self, Candidate, CopyOf, Home, Manifest, MemoryDisk, MemoryHome, Put, Receiver, SnapshotError, Source,
+        self, Candidate, ChunkResult, DatabaseHome, Manifest, MemoryDisk, MemoryHome, Receiver,
+        SnapshotError, SnapshotOrigin, Source,
     },
     state::StateStore,
 };
@@ -19,7 +20,8 @@ use uuid::Uuid;
 
 const CLUSTER: Uuid = Uuid::from_u128(0xC1);
 const LEVEL: u32 = 2;
-const OF: CopyOf = CopyOf { cluster: CLUSTER, generation: 1, genesis: [7; 32], node_id: 1 };
+const ORIGIN: SnapshotOrigin =
+    SnapshotOrigin { cluster: CLUSTER, generation: 1, genesis: [7; 32], node_id: 1 };
 
 fn record(node_id: u64) -> IdentityRecord {
     identity_of(CLUSTER, node_id)
@@ -31,14 +33,14 @@ fn a_log(length: u64) -> Vec<LogEntry> {
 
 /// A node's identity, log and state on one database home.
 struct Node {
-    home: Box<dyn Home>,
+    home: Box<dyn DatabaseHome>,
     identity: Identity,
     log: LogStore,
     state: StateStore,
 }
 
 impl Node {
-    fn new(home: Box<dyn Home>, identity: Identity) -> Self {
+    fn new(home: Box<dyn DatabaseHome>, identity: Identity) -> Self {
         let log = LogStore::open(home.engine()).expect("opens");
         let state = StateStore::open(home.engine(), genesis()).expect("opens");
         Self { home, identity, log, state }
@@ -48,7 +50,7 @@ impl Node {
     fn advance(&mut self, log: &[LogEntry]) {
         let last = usize::try_from(self.log.last_index()).expect("small");
         self.log.persist(log[last..].to_vec(), None, true).expect("writes");
-        let applied = usize::try_from(self.state.mark().index).expect("small");
+        let applied = usize::try_from(self.state.position().index).expect("small");
         apply_all(&mut self.state, &log[applied..]);
         let end = (1, self.log.last_index());
         self.identity.update(|r| (r.synced_term, r.synced_index) = end).expect("writes");
@@ -59,7 +61,7 @@ impl Node {
     }
 
     fn take(&self) -> Arc<dyn Source> {
-        self.home.take(&OF, &mut |_| true).expect("copies")
+        self.home.take(&ORIGIN, &mut |_| true).expect("copies")
     }
 
     fn begin(&self, manifest: &Manifest) -> Receiver {
@@ -78,13 +80,13 @@ fn send(source: &dyn Source, receiver: &mut Receiver, max: usize, chunks: usize)
         let Some(wanted) = receiver.wanted() else { return true };
         let data = source.read(wanted.file, wanted.offset, max).expect("reads");
         let put = receiver.put(wanted, &data, crc32c::crc32c(&data)).expect("a good disk");
-        assert_eq!(put, Put::Taken);
+        assert_eq!(put, ChunkResult::Taken);
     }
     receiver.wanted().is_none()
 }
 
 /// A node's host, whose disk survives a crash of the process.
-trait Machine {
+trait Host {
     fn start(&self) -> Node;
     fn databases(&self) -> Vec<String>;
     /// Simulates a crash that leaves the candidate on disk.
@@ -101,7 +103,7 @@ impl InMemory {
     }
 }
 
-impl Machine for InMemory {
+impl Host for InMemory {
     fn start(&self) -> Node {
         let identity = Identity::open(Box::new(self.1.clone())).expect("whole");
         let home = MemoryHome::new(&self.0, &identity.record().live_directory).expect("named and there");
@@ -138,7 +140,7 @@ mod on_disk {
         }
     }
 
-    impl Machine for OnDisk {
+    impl Host for OnDisk {
         fn start(&self) -> Node {
             let medium = FileIdentityMedium::new(self.path().join("identity")).expect("opens");
             let identity = Identity::open(Box::new(medium)).expect("whole");
@@ -171,8 +173,8 @@ mod on_disk {
     }
 }
 
-fn pairs() -> Vec<(Box<dyn Machine>, Box<dyn Machine>)> {
-    let mut out: Vec<(Box<dyn Machine>, Box<dyn Machine>)> =
+fn pairs() -> Vec<(Box<dyn Host>, Box<dyn Host>)> {
+    let mut out: Vec<(Box<dyn Host>, Box<dyn Host>)> =
         vec![(Box::new(InMemory::new(1)), Box::new(InMemory::new(2)))];
     #[cfg(feature = "rocksdb")]
     out.push((Box::new(on_disk::OnDisk::new(1)), Box::new(on_disk::OnDisk::new(2))));
@@ -189,7 +191,7 @@ fn a_member_that_was_away_gets_the_state_twice_in_a_row() {
             sender.advance(&log[..upto]);
             let before = receiver.state.reader();
             let old_view = before.view();
-            let was = old_view.mark().expect("reads");
+            let was = old_view.position().expect("reads");
             let source = sender.take();
             assert_eq!(source.manifest().index, upto as u64);
             let mut transfer = receiver.begin(source.manifest());
@@ -197,9 +199,9 @@ fn a_member_that_was_away_gets_the_state_twice_in_a_row() {
             assert_eq!(transfer.received_bytes(), source.manifest().total_bytes());
             let candidate = receiver.home.candidate(transfer).expect("opens");
             receiver.install(candidate).expect("installs");
-            assert_eq!(receiver.state.mark(), sender.state.mark());
+            assert_eq!(receiver.state.position(), sender.state.position());
             assert_eq!(receiver.digest(), sender.digest());
-            assert_eq!(old_view.mark().expect("reads"), was, "a view taken before stays as it was");
+            assert_eq!(old_view.position().expect("reads"), was, "a view taken before stays as it was");
             assert_eq!(before.applied().0, upto as u64, "readers go over to the new state");
             let end = upto as u64;
             assert_eq!((receiver.log.first_index(), receiver.log.last_index()), (end + 1, end));
@@ -225,10 +227,10 @@ fn a_member_that_was_away_gets_the_state_twice_in_a_row() {
         sender.advance(&longer);
         receiver.advance(&longer);
         assert_eq!(
-            (receiver.state.mark().chain, receiver.digest()),
-            (sender.state.mark().chain, sender.digest())
+            (receiver.state.position().chain, receiver.digest()),
+            (sender.state.position().chain, sender.digest())
         );
-        assert!(matches!(sender.home.take(&OF, &mut |_| false), Err(SnapshotError::GivenUp)));
+        assert!(matches!(sender.home.take(&ORIGIN, &mut |_| false), Err(SnapshotError::Aborted)));
     }
 }
 
@@ -268,7 +270,7 @@ fn damage_is_not_copied() {
         let mut batch = Batch::default();
         batch.put(Cf::Journal, key, row);
         sender.home.engine().write(batch, Sync::Yes).expect("writes");
-        let taken = sender.home.take(&OF, &mut |_| true);
+        let taken = sender.home.take(&ORIGIN, &mut |_| true);
         assert!(matches!(taken, Err(SnapshotError::Storage(StorageError::Corrupt { .. }))));
     }
 }
@@ -293,7 +295,7 @@ fn a_crash_at_every_step_leaves_the_old_state_or_the_new_one() {
             let had = transfer.received_bytes();
             assert!(rounds == 0 || had > 0, "an interrupted transfer goes on where it was");
             let whole = send(&*source, &mut transfer, chunk, 1);
-            assert_eq!((receiver.digest(), receiver.state.mark().index), (old, 30));
+            assert_eq!((receiver.digest(), receiver.state.position().index), (old, 30));
             rounds += 1;
             assert!(rounds < 200, "progress");
             if whole {
@@ -400,12 +402,12 @@ fn damage_is_refused_and_asked_for_again() {
         let wanted = transfer.wanted().expect("something");
         let data = source.read(wanted.file, wanted.offset, 100).expect("reads");
         // A chunk corrupted in transit is refused.
-        assert!(matches!(transfer.put(wanted, &data, 0).expect("a good disk"), Put::Refused(_)));
+        assert!(matches!(transfer.put(wanted, &data, 0).expect("a good disk"), ChunkResult::Refused(_)));
         // A chunk at the wrong position is refused.
-        let ahead = snapshot::Wanted { offset: wanted.offset + 1, ..wanted };
+        let ahead = snapshot::ChunkPosition { offset: wanted.offset + 1, ..wanted };
         assert!(matches!(
             transfer.put(ahead, &data, crc32c::crc32c(&data)).expect("a good disk"),
-            Put::Refused(_)
+            ChunkResult::Refused(_)
         ));
         assert_eq!(transfer.wanted(), Some(wanted));
         // Corruption at the sender is caught by the file's hash, and the file is requested again from its
@@ -413,12 +415,12 @@ fn damage_is_refused_and_asked_for_again() {
         let size = usize::try_from(source.manifest().files[0].bytes).expect("small");
         let mut whole = source.read(0, 0, size).expect("reads").to_vec();
         whole[size / 2] ^= 1;
-        let mut last = Put::Taken;
+        let mut last = ChunkResult::Taken;
         for (n, piece) in whole.chunks(snapshot::CHUNK_BYTES_MAX).enumerate() {
-            let at = snapshot::Wanted { file: 0, offset: (n * snapshot::CHUNK_BYTES_MAX) as u64 };
+            let at = snapshot::ChunkPosition { file: 0, offset: (n * snapshot::CHUNK_BYTES_MAX) as u64 };
             last = transfer.put(at, piece, crc32c::crc32c(piece)).expect("a good disk");
         }
-        assert!(matches!(last, Put::Damaged(_)), "{last:?}");
+        assert!(matches!(last, ChunkResult::Damaged(_)), "{last:?}");
         assert_eq!(transfer.wanted(), Some(wanted));
         assert!(send(&*source, &mut transfer, snapshot::CHUNK_BYTES_MAX, usize::MAX));
         drop(receiver.home.candidate(transfer).expect("opens"));
@@ -432,14 +434,14 @@ fn damage_is_refused_and_asked_for_again() {
     let mut transfer = receiver.begin(source.manifest());
     assert!(!send(&*source, &mut transfer, 64, 5));
     let name = source.manifest().files[0].name.clone();
-    two.0.rot_incoming(&name, 10);
+    two.0.corrupt_incoming(&name, 10);
     drop(transfer);
     let mut transfer = receiver.begin(source.manifest());
     let mut damaged = 0;
     while let Some(wanted) = transfer.wanted() {
         let data = source.read(wanted.file, wanted.offset, 4096).expect("reads");
         let put = transfer.put(wanted, &data, crc32c::crc32c(&data)).expect("a good disk");
-        damaged += u32::from(matches!(put, Put::Damaged(_)));
+        damaged += u32::from(matches!(put, ChunkResult::Damaged(_)));
     }
     assert_eq!(damaged, 1);
 }
@@ -453,7 +455,7 @@ fn what_is_not_this_nodes_to_take_is_refused() {
         receiver.advance(&log[..10]);
         let manifest = sender.take().manifest().clone();
         let check = |m: &Manifest, receiver: &Node, level| {
-            snapshot::check(m, receiver.identity.record(), receiver.state.mark().index, level)
+            snapshot::check(m, receiver.identity.record(), receiver.state.position().index, level)
         };
         check(&manifest, &receiver, LEVEL).expect("its own");
         let other = |change: fn(&mut Manifest)| {
@@ -481,11 +483,11 @@ fn what_is_not_this_nodes_to_take_is_refused() {
         assert!(Manifest::decode(&upward.encode().expect("encodes")).is_err(), "out of its directory");
         // The files are intact, but the manifest misdescribes them.
         let source = sender.take();
-        let mut said = source.manifest().clone();
-        said.chain[0] ^= 1;
-        let mut transfer = receiver.begin(&said);
+        let mut claimed = source.manifest().clone();
+        claimed.chain[0] ^= 1;
+        let mut transfer = receiver.begin(&claimed);
         assert!(send(&*source, &mut transfer, 1 << 16, usize::MAX));
-        assert!(matches!(receiver.home.candidate(transfer), Err(SnapshotError::NotAsSaid(_))));
+        assert!(matches!(receiver.home.candidate(transfer), Err(SnapshotError::ManifestMismatch(_))));
         // A different hash chain at the applied index calls for quarantine, and nothing is installed.
         let mut other_log = a_log(50);
         other_log[4] = entry(5, 1, &bare("case/other", 1, 5, CommitId::NONE));
@@ -501,7 +503,7 @@ fn what_is_not_this_nodes_to_take_is_refused() {
         assert!(send(&*source, &mut transfer, 1 << 16, usize::MAX));
         let candidate = other.home.candidate(transfer).expect("opens");
         assert!(matches!(other.install(candidate), Err(SnapshotError::Diverged { index: 10 })));
-        assert_eq!((third.databases(), other.state.mark().index), (vec!["db".to_owned()], 10));
+        assert_eq!((third.databases(), other.state.position().index), (vec!["db".to_owned()], 10));
     }
 }
 

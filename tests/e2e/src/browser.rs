@@ -28,7 +28,7 @@ const POLL: Duration = Duration::from_millis(50);
 /// The text in the driver's output that precedes its port number.
 const PORT: &str = "started successfully on port ";
 /// Restricts the browser to this host. Pages need nothing external, and tests must not reach anything else.
-const HERE_ONLY: &str = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE *.localhost, EXCLUDE 127.0.0.1";
+const LOCAL_ONLY: &str = "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE *.localhost, EXCLUDE 127.0.0.1";
 /// Makes the browser exit when its pipe to the driver closes, so that it does not outlive a killed test.
 const WITH_DRIVER: &str = "--remote-debugging-pipe";
 
@@ -63,9 +63,9 @@ impl Browser {
         command.arg("--port=0").stdout(Stdio::piped()).stderr(Stdio::piped());
         let driver = Process::start(command, "chromedriver");
         let mut driver = driver.expect("chromedriver is missing: `make setup-test` installs it");
-        let (told, errors) = driver.take_output().expect("piped");
-        let mut told = BufReader::new(told);
-        let port = told
+        let (stdout, errors) = driver.take_output().expect("piped");
+        let mut stdout = BufReader::new(stdout);
+        let port = stdout
             .by_ref()
             .lines()
             .map_while(Result::ok)
@@ -76,7 +76,7 @@ impl Browser {
         let folder = format!("--user-data-dir={}", profile.path().display());
         let options = json!({
             "goog:chromeOptions": {
-                "args": ["--headless=new", WITH_DRIVER, "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars", HERE_ONLY, size, folder],
+                "args": ["--headless=new", WITH_DRIVER, "--no-sandbox", "--disable-dev-shm-usage", "--disable-gpu", "--hide-scrollbars", LOCAL_ONLY, size, folder],
             },
             // Accept the prompt that appears when leaving a page with unsaved input.
             "unhandledPromptBehavior": "accept",
@@ -88,7 +88,7 @@ impl Browser {
             .connect(&format!("http://127.0.0.1:{port}"))
             .await
             .expect("a browser");
-        Self { client, _driver: driver, _output: (told, errors), _profile: profile }
+        Self { client, _driver: driver, _output: (stdout, errors), _profile: profile }
     }
 
     pub async fn go(&self, address: &str) {
@@ -137,23 +137,23 @@ impl Browser {
 
     /// Returns the text of the first element that matches a selector, or an empty string if there is none.
     pub async fn text(&self, css: &str) -> String {
-        self.ask(&format!("return {ALL}[0]?.innerText"), css).await
+        self.eval_text(&format!("return {ALL}[0]?.innerText"), css).await
     }
 
     /// Returns the value of the named form field.
     pub async fn value(&self, name: &str) -> String {
         let css = format!("[name=\"{name}\"]");
-        self.ask("return document.querySelector(arguments[0])?.value", &css).await
+        self.eval_text("return document.querySelector(arguments[0])?.value", &css).await
     }
 
-    async fn ask(&self, script: &str, css: &str) -> String {
+    async fn eval_text(&self, script: &str, css: &str) -> String {
         let answer = self.client.execute(script, vec![json!(css)]).await;
         answer.ok().and_then(|text| text.as_str().map(str::to_owned)).unwrap_or_default()
     }
 
     /// Returns the accessibility violations that `axe-core` finds on the current page, such as low contrast
     /// or unlabelled fields.
-    pub async fn faults(&self) -> Vec<String> {
+    pub async fn violations(&self) -> Vec<String> {
         const RUN: &str = "return axe.run(document, { resultTypes: ['violations'] }).then((found) =>
             found.violations.flatMap((rule) => rule.nodes.map((node) =>
                 `${rule.id} (${rule.help}): ${node.html.slice(0, 200)}: ${node.failureSummary}`)))";
@@ -168,16 +168,16 @@ impl Browser {
         serde_json::from_value(found).expect("texts")
     }
 
-    /// Asserts that [`Browser::faults`] finds nothing. If `OKNO_SHOTS` names a folder, it also saves a
+    /// Asserts that [`Browser::violations`] finds nothing. If `OKNO_SHOTS` names a folder, it also saves a
     /// screenshot there for manual review.
     pub async fn is_accessible(&self) {
-        let faults = self.faults().await;
+        let violations = self.violations().await;
         if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
             let file = PathBuf::from(folder).join(format!("page{}.png", self.path().await.replace('/', "-")));
             std::fs::write(file, self.client.screenshot().await.expect("a picture"))
                 .expect("a folder for pictures");
         }
-        assert!(faults.is_empty(), "{}: {}", self.path().await, faults.join("\n"));
+        assert!(violations.is_empty(), "{}: {}", self.path().await, violations.join("\n"));
     }
 
     // ---- Interacting with the page ----
@@ -188,16 +188,16 @@ impl Browser {
     }
 
     /// Clicks the link, button, summary or label that contains this text.
-    pub async fn press(&self, words: &str) {
+    pub async fn press(&self, label: &str) {
         const KINDS: &str = "self::a or self::button or self::summary or self::label";
-        let path = format!("//*[{KINDS}][contains(normalize-space(.), \"{words}\")]");
-        self.click_at(words, Locator::XPath(&path)).await;
+        let path = format!("//*[{KINDS}][contains(normalize-space(.), \"{label}\")]");
+        self.click_at(label, Locator::XPath(&path)).await;
     }
 
     async fn click_at(&self, what: &str, place: Locator<'_>) {
         let until = Instant::now() + SOON;
         loop {
-            let objection = match self.in_sight(place).await {
+            let failure = match self.find_visible(place).await {
                 None => "it is not in sight".to_owned(),
                 Some(element) => match element.click().await {
                     Ok(()) => return,
@@ -207,13 +207,13 @@ impl Browser {
             };
             if Instant::now() > until {
                 let page = self.text("body").await;
-                panic!("clicking {what} at {}: {objection}; the page shows {page}", self.path().await);
+                panic!("clicking {what} at {}: {failure}; the page shows {page}", self.path().await);
             }
             tokio::time::sleep(POLL).await;
         }
     }
 
-    async fn in_sight(&self, place: Locator<'_>) -> Option<Element> {
+    async fn find_visible(&self, place: Locator<'_>) -> Option<Element> {
         for element in self.client.find_all(place).await.unwrap_or_default() {
             if element.is_displayed().await.unwrap_or(false) {
                 return Some(element);
@@ -231,7 +231,7 @@ impl Browser {
             const hit = document.elementFromPoint(box.x + box.width / 2, box.y + box.height / 2);
             return !!hit?.closest(arguments[0])";
         self.until(&format!("{css} that takes clicks"), script, vec![json!(css)]).await;
-        let element = self.in_sight(Locator::Css(css)).await.expect("seen a moment ago");
+        let element = self.find_visible(Locator::Css(css)).await.expect("seen a moment ago");
         let to = PointerAction::MoveToElement { element, duration: None, x: 0.0, y: 0.0 };
         let (down, up) = (
             PointerAction::Down { button: MOUSE_BUTTON_LEFT },
@@ -295,8 +295,8 @@ impl Browser {
     }
 
     /// Returns the text of the last printed document.
-    pub async fn paper(&self) -> String {
-        self.ask("return window.paper", "").await
+    pub async fn printed_text(&self) -> String {
+        self.eval_text("return window.paper", "").await
     }
 
     /// Waits until the page has printed so many times since [`Browser::count_prints`].

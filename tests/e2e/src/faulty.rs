@@ -26,8 +26,9 @@ pub fn faulty() -> PathBuf {
     // Remove the package variables that cargo sets for tests. Some build scripts depend on them and would
     // rerun, both now and in the next build.
     for (name, _) in std::env::vars_os() {
-        let told = |text: &str| ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|begin| text.starts_with(begin));
-        if name.to_str().is_some_and(told) {
+        let is_package_var =
+            |text: &str| ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|begin| text.starts_with(begin));
+        if name.to_str().is_some_and(is_package_var) {
             cargo.env_remove(name);
         }
     }

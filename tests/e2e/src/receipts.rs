@@ -41,7 +41,7 @@ pub fn receipt(case: &proto::Case) -> Option<proto::Receipt> {
     Some(proto::Receipt { number: case.number.clone(), code: case.receipt_code.clone() })
 }
 
-pub fn mark(case: &proto::Case, marks: [u32; 5], phone: &str) -> proto::GiveMarkRequest {
+pub fn rating(case: &proto::Case, marks: [u32; 5], phone: &str) -> proto::GiveMarkRequest {
     let [time, queue, staff, comfort, information] = marks;
     let marks = Some(proto::QualityMarks { time, queue, staff, comfort, information });
     proto::GiveMarkRequest { meta: None, receipt: receipt(case), marks, phone: phone.into() }
@@ -49,7 +49,7 @@ pub fn mark(case: &proto::Case, marks: [u32; 5], phone: &str) -> proto::GiveMark
 
 /// Builds a request that loads the shipped rating rules, with all commented-out examples enabled, for the
 /// quiet office and the test service.
-pub fn mark_rules() -> proto::LoadMarkRulesRequest {
+pub fn rating_rules() -> proto::LoadMarkRulesRequest {
     let lines = include_str!("../../../ops/marks/rules.toml").lines();
     let lines =
         lines.map(|line| line.strip_prefix('#').filter(|rest| !rest.starts_with(' ')).unwrap_or(line));
@@ -60,7 +60,7 @@ pub fn mark_rules() -> proto::LoadMarkRulesRequest {
 
 /// Builds a request for the rating summary from yesterday to tomorrow in UTC, which includes any office's
 /// current day.
-pub fn mark_summary(office: &str) -> proto::GetMarkSummaryRequest {
+pub fn rating_summary(office: &str) -> proto::GetMarkSummaryRequest {
     let today = jiff::Timestamp::now().to_zoned(jiff::tz::TimeZone::UTC).date();
     let [from, to] = [today.yesterday(), today.tomorrow()].map(|day| day.expect("a day").to_string());
     proto::GetMarkSummaryRequest { read: None, office: office.into(), from, to }

@@ -47,7 +47,7 @@ pub struct Record {
 
 /// A call of `okno.v1`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Question {
+pub struct RecordedCall {
     /// Kind and id of the caller, e.g. `operator/lipova`.
     pub who: String,
     /// Service and method, e.g. `CaseService/GetCase`.
@@ -60,14 +60,14 @@ pub struct Question {
 
 /// A line of `answers.jsonl`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Answered {
+pub struct RecordedExchange {
     #[serde(flatten)]
-    pub question: Question,
+    pub question: RecordedCall,
     /// The responses: exactly one, unless the method streams.
     pub answers: Vec<Value>,
 }
 
-impl Question {
+impl RecordedCall {
     pub fn new(who: &str, method: &str, request: Value) -> Self {
         Self { who: who.into(), method: method.into(), request, at_most: None }
     }
@@ -117,7 +117,7 @@ impl<'a> Callers<'a> {
     }
 
     /// Makes a call in a single attempt, without the client library.
-    pub async fn ask(&self, question: &Question) -> Result<Vec<Value>, Status> {
+    pub async fn call(&self, question: &RecordedCall) -> Result<Vec<Value>, Status> {
         let method = self.method(&question.method);
         let request = DynamicMessage::deserialize(method.input(), question.request.clone())
             .unwrap_or_else(|error| panic!("{question:?}: {error}"));
@@ -128,7 +128,7 @@ impl<'a> Callers<'a> {
         let read = |bytes: &[u8]| {
             let mut answer =
                 DynamicMessage::decode(method.output(), bytes).expect("a message of the contracts");
-            forget(&mut answer);
+            clear_volatile(&mut answer);
             as_json(&answer)
         };
         Ok(answers.iter().map(|answer| read(answer)).collect())
@@ -136,31 +136,36 @@ impl<'a> Callers<'a> {
 
     /// Makes a mutating call with a fresh request id. The result includes the request, so that it can be
     /// replayed.
-    pub async fn change(&self, who: &str, method: &str, mut request: Value) -> Result<Answered, Status> {
+    pub async fn change(
+        &self,
+        who: &str,
+        method: &str,
+        mut request: Value,
+    ) -> Result<RecordedExchange, Status> {
         request["meta"] = json!({ "request_id": okno_client::new_request_id().to_string(), "attempt": 1 });
-        let question = Question::new(who, method, request);
-        let answers = self.ask(&question).await?;
-        Ok(Answered { question, answers })
+        let question = RecordedCall::new(who, method, request);
+        let answers = self.call(&question).await?;
+        Ok(RecordedExchange { question, answers })
     }
 }
 
 /// Empties the fields that [may differ](MAY_DIFFER).
-fn forget(message: &mut DynamicMessage) {
+fn clear_volatile(message: &mut DynamicMessage) {
     let named: Vec<_> = message.fields().map(|(field, _)| field).collect();
     for field in named.iter().filter(|field| MAY_DIFFER.contains(&field.full_name())) {
         message.clear_field(field);
     }
     for (_, value) in message.fields_mut() {
         match value {
-            Field::Message(below) => forget(below),
+            Field::Message(below) => clear_volatile(below),
             Field::List(list) => {
                 for below in list.iter_mut().filter_map(Field::as_message_mut) {
-                    forget(below);
+                    clear_volatile(below);
                 }
             }
             Field::Map(map) => {
                 for below in map.values_mut().filter_map(Field::as_message_mut) {
-                    forget(below);
+                    clear_volatile(below);
                 }
             }
             _ => {}
@@ -231,11 +236,11 @@ pub async fn at(moment: jiff::Timestamp, arguments: &[&str], within: Duration) -
     command.stdout(output.try_clone().expect("a file can be shared")).stderr(output);
     let mut process = Process::start(command, &name).expect("it has been started before");
     let status = process.ended(within).await;
-    let said = std::fs::read_to_string(&path).unwrap_or_default();
+    let printed = std::fs::read_to_string(&path).unwrap_or_default();
     match status {
-        Some(status) if status.success() => Ok(said),
-        Some(status) => Err(format!("{said}\n{name} ended with {status}")),
-        None => Err(format!("{said}\n{name} did not end within {within:?}")),
+        Some(status) if status.success() => Ok(printed),
+        Some(status) => Err(format!("{printed}\n{name} ended with {status}")),
+        None => Err(format!("{printed}\n{name} did not end within {within:?}")),
     }
 }
 

@@ -34,7 +34,7 @@ impl Station {
 
     /// The next notice of this kind; meanwhile the station stays attached.
     pub async fn notice(&mut self, kind: &str, within: Duration) -> proto::Notice {
-        let told = async {
+        let next_notice = async {
             loop {
                 let next =
                     self.down.next().await.expect("the stream goes on").expect("the stream is healthy");
@@ -51,7 +51,7 @@ impl Station {
                 }
             }
         };
-        let told = tokio::time::timeout(within, told).await;
-        told.unwrap_or_else(|_| panic!("no notice {kind} within {within:?}"))
+        let next_notice = tokio::time::timeout(within, next_notice).await;
+        next_notice.unwrap_or_else(|_| panic!("no notice {kind} within {within:?}"))
     }
 }

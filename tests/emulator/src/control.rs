@@ -10,9 +10,9 @@ const FILE_MAX: usize = 64 << 20;
 
 /// A control command. It applies `times` times (default 1) to requests that contain the text `matching`.
 #[derive(Clone, Debug, Deserialize)]
-pub struct Order {
+pub struct Directive {
     #[serde(flatten)]
-    pub what: What,
+    pub what: Action,
     #[serde(default = "once")]
     pub times: u32,
     #[serde(default)]
@@ -26,7 +26,7 @@ fn once() -> u32 {
 /// The action of a control command; docs/client-developer/emulator.md describes each.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]
-pub enum What {
+pub enum Action {
     /// Delays every call by this time.
     Slow {
         ms: u64,
@@ -56,18 +56,18 @@ pub enum What {
     /// Redelivers an answer under the same id even though it was acknowledged.
     Repeat {},
     Lie {
-        lie: Lie,
+        lie: Forgery,
         #[serde(default)]
-        truth: Truth,
+        truth: GenuineAnswer,
     },
     Answer {
-        with: Manner,
+        with: AnswerMode,
         /// The status code, for the answers that include a provider status.
         #[serde(default)]
         code: i32,
     },
     Attach {
-        way: Way,
+        way: FileTransport,
         bytes: usize,
     },
     /// Queues a request to Okno with arbitrary primary content.
@@ -81,7 +81,7 @@ pub enum What {
         number: String,
     },
     EsiaLie {
-        lie: TokenLie,
+        lie: TokenForgery,
     },
 }
 
@@ -107,7 +107,7 @@ pub enum Loss {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Lie {
+pub enum Forgery {
     ChangedBody,
     ForeignCertificate,
     ExpiredCertificate,
@@ -133,7 +133,7 @@ pub enum Lie {
 /// The fate of the genuine answer when a falsified one is sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Truth {
+pub enum GenuineAnswer {
     #[default]
     Follows,
     /// The genuine answer is held until `release`.
@@ -144,7 +144,7 @@ pub enum Truth {
 /// A scripted response that a provider gives instead of its normal one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Manner {
+pub enum AnswerMode {
     NoData,
     AccessDenied,
     UnknownRequest,
@@ -164,7 +164,7 @@ pub enum Manner {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Way {
+pub enum FileTransport {
     Inline,
     Mtom,
     Ftp,
@@ -172,7 +172,7 @@ pub enum Way {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum TokenLie {
+pub enum TokenForgery {
     WrongSignature,
     ForeignKey,
     AlgNone,
@@ -182,17 +182,17 @@ pub enum TokenLie {
     Expired,
 }
 
-impl Order {
+impl Directive {
     /// Checks the command's values against their limits and describes any violation.
     pub fn check(&self) -> Result<(), String> {
         match &self.what {
             _ if self.times == 0 => Err("times: at least 1".into()),
-            What::Slow { ms } | What::Redeliver { ms } if *ms > PAUSE_MAX_MS => {
+            Action::Slow { ms } | Action::Redeliver { ms } if *ms > PAUSE_MAX_MS => {
                 Err(format!("ms: at most {PAUSE_MAX_MS}"))
             }
-            What::Charges { count } if *count > 9_999 => Err("count: at most 9999".into()),
-            What::Attach { bytes, .. } if *bytes > FILE_MAX => Err(format!("bytes: at most {FILE_MAX}")),
-            What::Fault { fault, .. } if fault::named(fault).is_none() => {
+            Action::Charges { count } if *count > 9_999 => Err("count: at most 9999".into()),
+            Action::Attach { bytes, .. } if *bytes > FILE_MAX => Err(format!("bytes: at most {FILE_MAX}")),
+            Action::Fault { fault, .. } if fault::named(fault).is_none() => {
                 Err(format!("fault: one of {}", fault::names().collect::<Vec<_>>().join(", ")))
             }
             _ => Ok(()),
@@ -202,10 +202,10 @@ impl Order {
 
 /// Pending control commands, oldest first.
 #[derive(Debug, Default)]
-pub struct Rules(Vec<Order>);
+pub struct Rules(Vec<Directive>);
 
 impl Rules {
-    pub fn add(&mut self, order: Order) -> Result<(), String> {
+    pub fn add(&mut self, order: Directive) -> Result<(), String> {
         if self.0.len() >= RULES_MAX {
             return Err(format!("{RULES_MAX} orders wait already"));
         }
@@ -214,7 +214,7 @@ impl Rules {
     }
 
     /// Consumes one use of the oldest command that `pick` accepts and that matches `text`.
-    pub fn take<T>(&mut self, text: &str, pick: impl Fn(&What) -> Option<T>) -> Option<T> {
+    pub fn take<T>(&mut self, text: &str, pick: impl Fn(&Action) -> Option<T>) -> Option<T> {
         let (place, picked) = self.0.iter().enumerate().find_map(|(place, order)| {
             pick(&order.what).filter(|_| text.contains(&order.matching)).map(|picked| (place, picked))
         })?;

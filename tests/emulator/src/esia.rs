@@ -1,7 +1,7 @@
 //! Emulates ESIA: OAuth 2 sign-in in both protocol generations, personal data and sign-out, for five
 //! fictitious people.
 
-use crate::control::{TokenLie, What};
+use crate::control::{Action, TokenForgery};
 use crate::gost;
 use crate::server::Emulator;
 use crate::xml::escape;
@@ -69,7 +69,7 @@ pub const PEOPLE: [Person; 5] = [
 
 /// Okno's client registration in ESIA, and the authorization codes issued to it.
 pub struct Esia {
-    client: String,
+    check_client: String,
     /// Allowed prefixes of redirect URIs. If empty, any loopback address is allowed.
     redirects: Vec<String>,
     codes: parking_lot::Mutex<VecDeque<Grant>>,
@@ -84,8 +84,8 @@ struct Grant {
 }
 
 impl Esia {
-    pub fn new(client: String, redirects: Vec<String>) -> Self {
-        Self { client, redirects, codes: Default::default() }
+    pub fn new(check_client: String, redirects: Vec<String>) -> Self {
+        Self { check_client, redirects, codes: Default::default() }
     }
 
     fn registered(&self, address: &str) -> bool {
@@ -144,13 +144,13 @@ fn unbase(text: &str) -> Vec<u8> {
 }
 
 /// Checks that a call comes from the registered client, is signed and has a fresh timestamp.
-fn client(emulator: &Emulator, generation: Generation, fields: &Fields) -> Result<(), Refusal> {
+fn check_client(emulator: &Emulator, generation: Generation, fields: &Fields) -> Result<(), Refusal> {
     let get = |name| field(fields, name);
     let needed = ["client_id", "client_secret", "scope", "timestamp", "state", "redirect_uri"];
     if let Some(name) = needed.into_iter().find(|name| get(name).is_empty()) {
         return Err(("invalid_request", format!("ESIA-007014: нет параметра {name}")));
     }
-    if get("client_id") != emulator.esia.client {
+    if get("client_id") != emulator.esia.check_client {
         return Err(("invalid_client", "ESIA-008010: система не зарегистрирована".into()));
     }
     if uuid::Uuid::try_parse(get("state")).is_err() {
@@ -203,7 +203,7 @@ fn page(emulator: &Emulator, generation: Generation, fields: &Fields) -> Respons
         Redirect::to(&format!("{redirect}{joint}{}&{}", query(pairs), query(&[("state", state)])))
             .into_response()
     };
-    if let Err((error, description)) = client(emulator, generation, fields) {
+    if let Err((error, description)) = check_client(emulator, generation, fields) {
         tracing::info!(error, description, "ESIA refuses");
         return back(&[("error", error), ("error_description", &description)]);
     }
@@ -246,7 +246,7 @@ fn choice(fields: &Fields) -> String {
 }
 
 fn tokens(emulator: &Emulator, generation: Generation, fields: &Fields) -> Result<Value, Refusal> {
-    client(emulator, generation, fields)?;
+    check_client(emulator, generation, fields)?;
     if field(fields, "grant_type") != "authorization_code" {
         return Err(("unsupported_grant_type", "ESIA-007012: нужен authorization_code".into()));
     }
@@ -265,26 +265,27 @@ fn tokens(emulator: &Emulator, generation: Generation, fields: &Fields) -> Resul
         "ESIA-007011: код неверен, использован или выдан для другого адреса".into(),
     ))?;
     let lie = emulator.hub.lock().rules.take("", |what| match what {
-        What::EsiaLie { lie } => Some(*lie),
+        Action::EsiaLie { lie } => Some(*lie),
         _ => None,
     });
-    let tells = |this| lie == Some(this);
-    let audience = if tells(TokenLie::OtherAudience) { "SOMEBODY_ELSE" } else { &emulator.esia.client };
-    let issuer = if tells(TokenLie::OtherIssuer) { "http://esia.invalid/" } else { ISSUER };
-    let from = if tells(TokenLie::Expired) { now - 2 * TOKEN_LIFE } else { now };
+    let forges = |this| lie == Some(this);
+    let audience =
+        if forges(TokenForgery::OtherAudience) { "SOMEBODY_ELSE" } else { &emulator.esia.check_client };
+    let issuer = if forges(TokenForgery::OtherIssuer) { "http://esia.invalid/" } else { ISSUER };
+    let from = if forges(TokenForgery::Expired) { now - 2 * TOKEN_LIFE } else { now };
     let session = uuid::Uuid::new_v4().to_string();
     let jwt = |purpose: &str, mut claims: Value| {
         let common = json!({
             "iss": issuer, "aud": audience, "iat": from, "nbf": from, "exp": from + TOKEN_LIFE, "urn:esia:sid": session,
         });
         common.as_object().into_iter().flatten().for_each(|(name, value)| claims[name] = value.clone());
-        let algorithm = if tells(TokenLie::AlgNone) { "none" } else { "GOST3410_2012_256" };
+        let algorithm = if forges(TokenForgery::AlgNone) { "none" } else { "GOST3410_2012_256" };
         let head = json!({ "alg": algorithm, "typ": "JWT", "sbt": purpose, "ver": 1 });
         let signed = [head, claims].map(|part| URL_SAFE_NO_PAD.encode(part.to_string())).join(".");
         let signature = match lie {
-            Some(TokenLie::AlgNone) => Ok(Vec::new()),
-            Some(TokenLie::WrongSignature) => emulator.keys.esia.sign(b"something else"),
-            Some(TokenLie::ForeignKey) => emulator.keys.provider.sign(signed.as_bytes()),
+            Some(TokenForgery::AlgNone) => Ok(Vec::new()),
+            Some(TokenForgery::WrongSignature) => emulator.keys.esia.sign(b"something else"),
+            Some(TokenForgery::ForeignKey) => emulator.keys.provider.sign(signed.as_bytes()),
             _ => emulator.keys.esia.sign(signed.as_bytes()),
         };
         let signature = signature.map_err(|error| ("server_error", error.to_string()))?;
@@ -295,7 +296,7 @@ fn tokens(emulator: &Emulator, generation: Generation, fields: &Fields) -> Resul
     Ok(json!({
         "access_token": jwt("access", json!({ "client_id": audience, "scope": scope, "urn:esia:sbj_id": oid }))?,
         "id_token": jwt("id", json!({ "sub": oid, "auth_time": from, "urn:esia:sbj": subject }))?,
-        "state": if tells(TokenLie::OtherState) { session.as_str() } else { field(fields, "state") },
+        "state": if forges(TokenForgery::OtherState) { session.as_str() } else { field(fields, "state") },
         "token_type": "Bearer",
         "expires_in": TOKEN_LIFE,
     }))
@@ -344,7 +345,7 @@ async fn person(State(emulator): Shared, Path(oid): Path<u64>, headers: HeaderMa
 
 async fn logout(State(emulator): Shared, Query(fields): Query<Fields>) -> Response {
     match field(&fields, "redirect_url") {
-        _ if field(&fields, "client_id") != emulator.esia.client => refuse(
+        _ if field(&fields, "client_id") != emulator.esia.check_client => refuse(
             StatusCode::BAD_REQUEST,
             ("invalid_client", "ESIA-008010: система не зарегистрирована".into()),
         ),

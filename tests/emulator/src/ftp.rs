@@ -19,7 +19,7 @@ const STORE_MAX: usize = 512 << 20;
 const FILES_MAX: usize = 4096;
 const SESSIONS_MAX: usize = 32;
 const LINE_MAX: u64 = 1024;
-const PATIENCE: Duration = Duration::from_secs(60);
+const IO_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Files by `folder/name`, oldest first.
 #[derive(Default)]
@@ -90,23 +90,23 @@ impl Session {
         Self { stream, store, user, login: Login::Nobody, folder, passive: None, offset: 0 }
     }
 
-    async fn say(&mut self, line: &str) -> io::Result<()> {
-        timeout(PATIENCE, self.stream.write_all(format!("{line}\r\n").as_bytes())).await?
+    async fn send_line(&mut self, line: &str) -> io::Result<()> {
+        timeout(IO_TIMEOUT, self.stream.write_all(format!("{line}\r\n").as_bytes())).await?
     }
 
     async fn run(mut self) -> io::Result<()> {
         self.stream.get_ref().set_nodelay(true)?;
-        self.say("220 okno-state").await?;
+        self.send_line("220 okno-state").await?;
         loop {
             let mut line = String::new();
-            timeout(PATIENCE, (&mut self.stream).take(LINE_MAX).read_line(&mut line)).await??;
+            timeout(IO_TIMEOUT, (&mut self.stream).take(LINE_MAX).read_line(&mut line)).await??;
             if !line.ends_with('\n') {
                 return Ok(());
             }
             let line = line.trim_end();
             let (verb, argument) = line.split_once(' ').unwrap_or((line, ""));
             let reply = self.command(&verb.to_ascii_uppercase(), argument).await?;
-            self.say(&reply).await?;
+            self.send_line(&reply).await?;
         }
     }
 
@@ -129,8 +129,8 @@ impl Session {
 
     async fn data(&mut self) -> io::Result<Option<TcpStream>> {
         let Some(listener) = self.passive.take() else { return Ok(None) };
-        self.say("150 Go on").await?;
-        Ok(Some(timeout(PATIENCE, listener.accept()).await??.0))
+        self.send_line("150 Go on").await?;
+        Ok(Some(timeout(IO_TIMEOUT, listener.accept()).await??.0))
     }
 
     async fn command(&mut self, verb: &str, argument: &str) -> io::Result<String> {
@@ -195,7 +195,7 @@ impl Session {
         let Some(data) = self.data().await? else { return Ok("425 PASV first") };
         let mut bytes = self.store.get(path).map(|bytes| bytes.to_vec()).unwrap_or_default();
         bytes.truncate(if append { usize::MAX } else { offset });
-        timeout(PATIENCE, data.take(FILE_MAX + 1).read_to_end(&mut bytes)).await??;
+        timeout(IO_TIMEOUT, data.take(FILE_MAX + 1).read_to_end(&mut bytes)).await??;
         if bytes.len() as u64 > FILE_MAX {
             return Ok("552 Too large");
         }
@@ -207,7 +207,7 @@ impl Session {
         let offset = std::mem::take(&mut self.offset);
         let Some(bytes) = self.readable(path) else { return Ok("550 No such file") };
         let Some(mut data) = self.data().await? else { return Ok("425 PASV first") };
-        timeout(PATIENCE, data.write_all(bytes.get(offset..).unwrap_or_default())).await??;
+        timeout(IO_TIMEOUT, data.write_all(bytes.get(offset..).unwrap_or_default())).await??;
         Ok("226 Sent")
     }
 }

@@ -30,12 +30,12 @@ pub fn digest(bytes: &[u8]) -> anyhow::Result<Vec<u8>> {
 }
 
 /// Decodes base64, ignoring whitespace as XML does.
-pub fn unbase(text: &str) -> Option<Vec<u8>> {
+pub fn decode_base64(text: &str) -> Option<Vec<u8>> {
     let text = text.trim();
     STANDARD.decode(text).or_else(|_| STANDARD.decode(text.split_ascii_whitespace().collect::<String>())).ok()
 }
 
-pub fn base(bytes: &[u8]) -> String {
+pub fn encode_base64(bytes: &[u8]) -> String {
     STANDARD.encode(bytes)
 }
 
@@ -106,7 +106,7 @@ impl Key {
 
 /// The validation status of a certificate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum CertStatus {
     Good,
     Foreign,
     Expired,
@@ -144,7 +144,7 @@ impl Keys {
 
     /// Returns true if the detached PKCS#7 signature was made with an unexpired certificate issued by the
     /// authority.
-    pub fn vouches_for(&self, bytes: &[u8], der: &[u8]) -> bool {
+    pub fn verifies_issued(&self, bytes: &[u8], der: &[u8]) -> bool {
         let check = || {
             let mut store = X509StoreBuilder::new()?;
             store.add_cert(self.authority.x509.clone())?;
@@ -159,19 +159,19 @@ impl Keys {
         check().is_ok()
     }
 
-    pub fn standing(&self, certificate: &Certificate) -> Standing {
+    pub fn status(&self, certificate: &Certificate) -> CertStatus {
         let x509 = &certificate.x509;
         let current =
             Asn1Time::days_from_now(0).is_ok_and(|now| x509.not_before() <= now && now <= x509.not_after());
         // Recognise the registered certificate by its bytes, which saves a verification per message.
         if certificate.der != self.system.der && !x509.verify(&self.authority.public).unwrap_or(false) {
-            Standing::Foreign
+            CertStatus::Foreign
         } else if !current {
-            Standing::Expired
+            CertStatus::Expired
         } else if matches!(self.revoked.get_by_serial(x509.serial_number()), CrlStatus::Revoked(_)) {
-            Standing::Revoked
+            CertStatus::Revoked
         } else {
-            Standing::Good
+            CertStatus::Good
         }
     }
 }

@@ -10,7 +10,7 @@ use std::process::{Command, ExitCode};
 
 /// Number of threads that verify and sign concurrently.
 const WORKERS: usize = 16;
-const STARTED_ANEW: &str = "OKNO_STATE_HAS_ENGINE";
+const REEXEC_ENV: &str = "OKNO_STATE_HAS_ENGINE";
 
 fn main() -> ExitCode {
     okno_program::record_commit!();
@@ -26,12 +26,12 @@ fn main() -> ExitCode {
 fn run(options: &Options) -> anyhow::Result<()> {
     // OpenSSL finds its engine only through the environment, so re-exec with `OPENSSL_CONF` set for this
     // process only.
-    if std::env::var_os(STARTED_ANEW).is_none() {
+    if std::env::var_os(REEXEC_ENV).is_none() {
         let (conf, mut writer) = std::io::pipe()?;
         writer.write_all(gost::OPENSSL_CONF.as_bytes())?;
         drop(writer);
         let mut again = Command::new(std::env::current_exe()?);
-        again.args(std::env::args_os().skip(1)).env(STARTED_ANEW, "1").env("OPENSSL_CONF", "/dev/stdin");
+        again.args(std::env::args_os().skip(1)).env(REEXEC_ENV, "1").env("OPENSSL_CONF", "/dev/stdin");
         return Err(again.stdin(conf).exec().into());
     }
     tracing_subscriber::fmt().with_writer(std::io::stderr).with_ansi(false).init();

@@ -1,7 +1,7 @@
 //! The emulator's servers: SOAP, ESIA and the control endpoint on one port, FTP on another. They listen on
 //! loopback only, because anyone who reaches the control endpoint controls the emulator.
 
-use crate::control::Order;
+use crate::control::Directive;
 use crate::esia::{self, Esia};
 use crate::gost::Keys;
 use crate::smev::hub::Hub;
@@ -73,7 +73,7 @@ pub struct Emulator {
 impl Emulator {
     /// Applies a control command given as JSON. The error is a message for its author.
     pub fn order(&self, json: &[u8]) -> Result<Value, String> {
-        let order: Order = serde_json::from_slice(json).map_err(|error| error.to_string())?;
+        let order: Directive = serde_json::from_slice(json).map_err(|error| error.to_string())?;
         Ok(json!({ "id": self.hub.lock().order(order, &self.store)? }))
     }
 }
@@ -125,7 +125,7 @@ impl Bound {
             .route("/smev/{*version}", post(soap))
             .route(
                 "/control",
-                get(|State(e): Shared| async move { Json(e.hub.lock().figures()) }).post(order),
+                get(|State(e): Shared| async move { Json(e.hub.lock().statistics()) }).post(order),
             )
             .route(
                 "/control/received",

@@ -201,7 +201,7 @@ pub fn text<'a>(parent: Node<'a, '_>, name: &str) -> &'a str {
 }
 
 /// Like [`text`], but searches at any depth.
-pub fn deep<'a>(top: Node<'a, '_>, name: &'static str) -> &'a str {
+pub fn deep_text<'a>(top: Node<'a, '_>, name: &'static str) -> &'a str {
     all(top, name).next().and_then(|node| node.text()).unwrap_or_default().trim()
 }
 

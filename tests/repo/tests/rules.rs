@@ -160,13 +160,13 @@ fn pages() -> Vec<PathBuf> {
 
 /// A command found in the documentation. `whole` is true if it is meant to be typed exactly as written.
 #[derive(Debug)]
-struct Shown {
+struct DocCommand {
     text: String,
     whole: bool,
 }
 
 /// Lines of code blocks and spans of text that begin with `name`.
-fn commands(page: &str, name: &str) -> Vec<Shown> {
+fn commands(page: &str, name: &str) -> Vec<DocCommand> {
     let begins =
         |text: &str| text == name || text.strip_prefix(name).is_some_and(|rest| rest.starts_with(' '));
     let (mut found, mut fenced, mut open) = (Vec::new(), false, String::new());
@@ -184,12 +184,12 @@ fn commands(page: &str, name: &str) -> Vec<Shown> {
             for part in whole.split(['|', ';']).flat_map(|part| part.split("&&")) {
                 let typed = part.trim().trim_start_matches("$ ").trim_start_matches("sudo ");
                 if begins(typed) {
-                    found.push(Shown { text: typed.to_owned(), whole: true });
+                    found.push(DocCommand { text: typed.to_owned(), whole: true });
                 }
             }
         } else {
             for span in line.split('`').skip(1).step_by(2).filter(|span| begins(span)) {
-                found.push(Shown { text: span.to_owned(), whole: false });
+                found.push(DocCommand { text: span.to_owned(), whole: false });
             }
         }
     }
@@ -223,7 +223,7 @@ fn words(line: &str) -> Vec<String> {
 
 /// Returns the reason that `oknoctl` cannot parse a command, if any. Inline commands may omit arguments, and
 /// words in capitals are placeholders.
-fn wrong(shown: &Shown) -> Option<String> {
+fn parse_error(shown: &DocCommand) -> Option<String> {
     let placeholder = |word: &str| word.chars().all(|letter| letter.is_ascii_uppercase() || letter == '_');
     let example = |word: String| match word.as_str() {
         "" => word,
@@ -258,7 +258,7 @@ fn every_command_that_a_page_names_is_one() {
         let text = fs::read_to_string(&path).expect("readable");
         for shown in commands(&text, "oknoctl") {
             seen += 1;
-            if let Some(why) = wrong(&shown) {
+            if let Some(why) = parse_error(&shown) {
                 faults.push(format!("{}: {}\n{why}", path.display(), shown.text));
             }
         }
@@ -284,7 +284,7 @@ fn commands_are_found_and_wrong_ones_are_told() {
     ];
     assert_eq!(texts, expected);
     assert_eq!(words("a 'b c' \"d\" # e"), ["a", "b c", "d"]);
-    let told: Vec<bool> = found.iter().map(|shown| wrong(shown).is_some()).collect();
+    let told: Vec<bool> = found.iter().map(|shown| parse_error(shown).is_some()).collect();
     assert!(told[0], "no such command");
     assert!(!told[1], "arguments may be left out in running text");
     assert_eq!((told[3], told[4], told[5]), (false, true, true));

@@ -1,6 +1,6 @@
 //! Links an account to a person in ESIA, the state identity provider, and signs in through it (R-I8).
 
-use super::{Account, EsiaSignIn, Event, Holder, SignIn, Way};
+use super::{Account, AuthMethod, EsiaSignIn, Event, Holder, SignIn};
 use crate::{
     entity::{Context, Refusal},
     refusal::{ACCOUNT_UNKNOWN, ESIA_NOT_ENOUGH, SIGN_IN_WRONG, refuse},
@@ -25,7 +25,8 @@ impl Account {
         if self.session(&sign_in.session, context.now_ms).is_some() {
             return Ok(Vec::new());
         }
-        let way = if sign_in.with_second_factor { Way::EsiaWithSecondFactor } else { Way::Esia };
+        let way =
+            if sign_in.with_second_factor { AuthMethod::EsiaWithSecondFactor } else { AuthMethod::Esia };
         let sign_in = SignIn {
             record: 0,
             session: sign_in.session.clone(),
@@ -44,7 +45,7 @@ impl Account {
         if self.is_device() {
             return Err(refuse(ACCOUNT_UNKNOWN));
         }
-        let through = self.sessions().filter(|session| session.way != Way::Password);
+        let through = self.sessions().filter(|session| session.way != AuthMethod::Password);
         Ok(vec![Event::EsiaLinked { oid, ended: through.map(|session| session.id.clone()).collect() }])
     }
 }

@@ -18,15 +18,17 @@ mod esia;
 mod replay;
 mod types;
 
-pub use types::{Command, EsiaSignIn, Event, Holder, Part, Reply, Root, Session, SignIn, Way};
+pub use types::{AuthMethod, Command, EsiaSignIn, Event, Holder, Part, Reply, Root, Session, SignIn};
 
 use crate::{
     access,
-    entity::{Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row},
+    entity::{
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
+    },
     exchange::{BodyRef, Content},
     level,
     message::Message,
-    office_sync::{Retelling, Told},
+    office_sync::{Replay, SyncedEntry},
     refusal::{
         ACCOUNT_UNKNOWN, MESSAGE_UNEXPECTED, PERSON_UNKNOWN, SESSION_OVER, SIGN_IN_LOCKED, SIGN_IN_WRONG,
         TIMER_UNKNOWN, refuse,
@@ -111,7 +113,7 @@ impl Account {
             // This is a retry of a sign-in already made through another node.
             return Ok(Vec::new());
         }
-        self.unlocked(now_ms)?;
+        self.expect_unlocked(now_ms)?;
         let wrong = || Err(refuse(SIGN_IN_WRONG));
         // A person who has left may still have an account that nobody closed.
         if matches!(self.holder(), Some((Holder::Operator, id)) if context.directory.person(id).is_none()) {
@@ -130,11 +132,11 @@ impl Account {
         {
             return wrong();
         }
-        Ok(vec![self.signed_in(sign_in, Way::Password, context)])
+        Ok(vec![self.signed_in(sign_in, AuthMethod::Password, context)])
     }
 
     /// Returns the event that opens a session and ends expired or surplus ones.
-    fn signed_in(&self, sign_in: &SignIn, way: Way, context: &Context<'_>) -> Event {
+    fn signed_in(&self, sign_in: &SignIn, way: AuthMethod, context: &Context<'_>) -> Event {
         let (device, now_ms) = (self.is_device(), context.now_ms);
         let session = Session {
             id: sign_in.session.clone(),
@@ -163,7 +165,7 @@ impl Account {
         self.sessions.keys().filter(|id| *id != session).cloned().collect()
     }
 
-    fn unlocked(&self, now_ms: i64) -> Result<(), Refusal> {
+    fn expect_unlocked(&self, now_ms: i64) -> Result<(), Refusal> {
         if now_ms >= self.root.locked_until_ms {
             return Ok(());
         }
@@ -183,7 +185,7 @@ impl Account {
         local_hour_ms(plus_days(local_date(context.now_ms, offset), 1), 0, offset)
     }
 
-    fn open_session(&self, id: &str, context: &Context<'_>) -> Result<(), Refusal> {
+    fn expect_session(&self, id: &str, context: &Context<'_>) -> Result<(), Refusal> {
         self.session(id, context.now_ms).map(drop).ok_or_else(|| refuse(SESSION_OVER))
     }
 
@@ -246,7 +248,7 @@ impl Entity for Account {
             Command::Fail { record } if self.root.record.as_ref().is_none_or(|own| own.number != *record) => {
                 Vec::new()
             }
-            Command::Fail { .. } if self.unlocked(context.now_ms).is_err() => Vec::new(),
+            Command::Fail { .. } if self.expect_unlocked(context.now_ms).is_err() => Vec::new(),
             Command::Fail { .. } => {
                 let failures = self.root.failures.saturating_add(1);
                 vec![Event::Failed { failures, locked_until_ms: context.now_ms + lock_ms(failures) }]
@@ -256,7 +258,7 @@ impl Entity for Account {
             }
             Command::SignOut { .. } => Vec::new(),
             Command::Use { session } => {
-                self.open_session(session, context)?;
+                self.expect_session(session, context)?;
                 vec![Event::Used { session: session.clone() }]
             }
             Command::Change { old, record, second_factor, code_period, session } => {
@@ -333,7 +335,7 @@ impl Entity for Account {
             }
             Event::SignedIn { session, code_period, recovery, ended } => {
                 // An ESIA sign-in by the holder must not reset the lockout of someone guessing the password.
-                if session.way == Way::Password {
+                if session.way == AuthMethod::Password {
                     (root.failures, root.locked_until_ms) = (0, 0);
                 }
                 root.code_period = root.code_period.max(code_period.unwrap_or(0));
@@ -407,8 +409,8 @@ impl Entity for Account {
         linked.then(|| crate::rows::account_by_esia(self.root.esia)).into_iter().collect()
     }
 
-    fn kept<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<Kept<'a>> {
-        let old = self.root.record.as_ref().map(|record| Kept { number: record.number, body: None });
+    fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<BodyWrite<'a>> {
+        let old = self.root.record.as_ref().map(|record| BodyWrite { number: record.number, body: None });
         let ends = events.iter().any(|event| match event {
             Event::Put { .. } | Event::Changed { .. } | Event::Closed { .. } => true,
             Event::SignedIn { .. } => self.is_device(),
@@ -419,15 +421,15 @@ impl Entity for Account {
         });
         let new = match input {
             Input::Command(Command::Put { record } | Command::Change { record, .. }) if ends => {
-                Some(Kept { number: self.root.last_record + 1, body: Some(&record.0) })
+                Some(BodyWrite { number: self.root.last_record + 1, body: Some(&record.0) })
             }
             _ => None,
         };
         old.filter(|_| ends).into_iter().chain(new).collect()
     }
 
-    fn retell(&self, told: &Told<'_>, context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
-        self.take_told(told, context)
+    fn replay(&self, told: &SyncedEntry<'_>, context: &Context<'_>) -> Result<Replay<Self>, Refusal> {
+        self.replay_entry(told, context)
     }
 
     fn no_reply() -> Reply {

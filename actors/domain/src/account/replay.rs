@@ -2,37 +2,38 @@
 //! against the same credential record, so a session that it opened remains valid in the cluster if that
 //! record is still current.
 
-use super::{Account, Command, Event, SignIn, Way};
+use super::{Account, AuthMethod, Command, Event, SignIn};
 use crate::{
     entity::{Context, Entity, Refusal},
     office_sync::{
-        Deed, Doubt, Retelling, Told, Why, has_account,
-        replay::{expect, is_name, unsound},
+        ConflictKind, OfflineAction, Replay, SyncedEntry, Warning, has_account,
+        replay::{expect, invalid_entry, is_name},
     },
 };
 
 impl Account {
-    pub(super) fn take_told(
+    pub(super) fn replay_entry(
         &self,
-        told: &Told<'_>,
+        synced: &SyncedEntry<'_>,
         context: &Context<'_>,
-    ) -> Result<Retelling<Self>, Refusal> {
-        let Deed::Account(done) = &told.entry.deed else { return Err(unsound("deed")) };
+    ) -> Result<Replay<Self>, Refusal> {
+        let OfflineAction::Account(done) = &synced.entry.deed else { return Err(invalid_entry("deed")) };
         // A person who has since left the office no longer counts as one of its accounts.
-        let own = has_account(context.directory, told.office, &self.id) && self.is_open();
-        let mut retelling = Retelling::<Self>::nothing(done.reply.as_ref());
-        let events = &mut retelling.decision.events;
+        let own = has_account(context.directory, synced.office, &self.id) && self.is_open();
+        let mut replay = Replay::<Self>::nothing(done.reply.as_ref());
+        let events = &mut replay.decision.events;
         match &done.command {
             Some(Command::SignIn(sign_in)) => {
                 expect(is_name(&sign_in.session) && is_name(&sign_in.address), "session")?;
-                match self.bar(own, sign_in) {
+                match self.rejection(own, sign_in) {
                     Some(why) => {
-                        retelling.doubt = Some(Doubt::new(Why::PersonBarred, false).with("account", why))
+                        replay.warning =
+                            Some(Warning::new(ConflictKind::PersonBarred, false).with("account", why))
                     }
                     // A request in flight when the link failed may have opened another session, whose secret
                     // nobody has.
                     None if self.sessions.contains_key(&sign_in.session) => {}
-                    None => events.push(self.signed_in(sign_in, Way::Password, context)),
+                    None => events.push(self.signed_in(sign_in, AuthMethod::Password, context)),
                 }
             }
             Some(Command::Use { session }) => {
@@ -41,18 +42,18 @@ impl Account {
                 events.extend((own && later).then(|| Event::Used { session: session.clone() }));
             }
             Some(command @ (Command::Fail { .. } | Command::SignOut { .. })) => {
-                if own && !told.repeated {
+                if own && !synced.repeated {
                     events.extend(self.decide(command, context).into_iter().flat_map(|done| done.events));
                 }
             }
-            _ => return Err(unsound("command")),
+            _ => return Err(invalid_entry("command")),
         }
-        Ok(retelling)
+        Ok(replay)
     }
 
     /// Returns why an offline sign-in cannot open a session in the cluster, if it cannot. Reuse of its code
     /// in the cluster is not a reason, because neither side could have known.
-    fn bar(&self, own: bool, sign_in: &SignIn) -> Option<&'static str> {
+    fn rejection(&self, own: bool, sign_in: &SignIn) -> Option<&'static str> {
         if !self.is_open() {
             Some("closed")
         } else if !own {

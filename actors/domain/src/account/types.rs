@@ -1,7 +1,7 @@
 //! Commands, events and state of an account.
 
 use crate::{
-    command::{KEEPERS, NODE, completes, rows},
+    command::{ADMINS, NODE, completes, rows},
     exchange::{BodyRef, Content},
     level,
     since::Since,
@@ -78,7 +78,7 @@ pub struct EsiaSignIn {
 
 /// The authentication method by which a session was opened.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub enum Way {
+pub enum AuthMethod {
     /// A password, or a device's one-time code.
     #[default]
     Password,
@@ -135,8 +135,8 @@ pub enum Command {
 // These all count as completion: even when disks are full or power fails, leavers must be locked out and
 // staff must sign in to finish their work.
 rows! { Command {
-    Self::Put { .. } => completes(&["/okno.v1.AccountService/PutAccount"], KEEPERS).since(level::NUMBERS),
-    Self::Close => completes(&["/okno.v1.AccountService/CloseAccount"], KEEPERS).since(level::NUMBERS),
+    Self::Put { .. } => completes(&["/okno.v1.AccountService/PutAccount"], ADMINS).since(level::NUMBERS),
+    Self::Close => completes(&["/okno.v1.AccountService/CloseAccount"], ADMINS).since(level::NUMBERS),
     Self::SignIn(_) => completes(&["/okno.v1.AccountService/SignIn"], WEB).since(level::NUMBERS),
     Self::Fail { .. } => completes(&[], NODE).since(level::NUMBERS),
     Self::SignOut { .. } => completes(&["/okno.v1.AccountService/SignOut"], HOLDER).since(level::NUMBERS),
@@ -147,7 +147,7 @@ rows! { Command {
     ).since(level::NUMBERS),
     Self::SignInByEsia(_) => completes(&["/okno.v1.EsiaService/SignInByEsia"], WEB).since(level::STATE),
     Self::LinkEsia { .. } => completes(&["/okno.v1.EsiaService/LinkEsia"], &["operator"]).since(level::STATE),
-    Self::SetEsiaLink { .. } => completes(&["/okno.v1.EsiaService/SetEsiaLink"], KEEPERS).since(level::STATE),
+    Self::SetEsiaLink { .. } => completes(&["/okno.v1.EsiaService/SetEsiaLink"], ADMINS).since(level::STATE),
 } }
 
 /// An open session.
@@ -163,7 +163,7 @@ pub struct Session {
     pub until_ms: i64,
     pub address: String,
     #[serde(with = "Since::<7>")]
-    pub way: Way,
+    pub way: AuthMethod,
 }
 
 impl Session {

@@ -4,7 +4,7 @@
 //! answers report. For example, if one answer shows 400 roubles to pay and a later one shows a payment of 400, nothing is due.
 //! All amounts are in kopecks.
 
-use super::{Case, Exchange, ExchangeState, kinds::DESK_ASK, printable::not_due};
+use super::{Case, Exchange, ExchangeState, kinds::DESK_GROUP, printable::not_due};
 use crate::{catalogue::Catalogue, entity::Refusal, validators};
 use std::collections::BTreeMap;
 
@@ -107,7 +107,8 @@ impl<D> ChargeHistory<D> {
 impl Case {
     /// Returns the requests that clerks made at the desk, as opposed to those of the service's process.
     pub fn desk_requests(&self) -> impl Iterator<Item = &Exchange> {
-        let own = |number| self.askings().any(|asking| asking.number == number && asking.code == DESK_ASK);
+        let own =
+            |number| self.request_groups().any(|asking| asking.number == number && asking.code == DESK_GROUP);
         self.exchanges().filter(move |exchange| own(exchange.asking))
     }
 

@@ -24,7 +24,7 @@ pub(super) const CODE_MAX: usize = 64;
 /// The maximum number of sheets in one document, about a box of files. A larger number is treated as a typo.
 pub(super) const SHEETS_MAX: u32 = 10_000;
 /// The maximum number of validation errors reported at once, enough to fix a form in one pass.
-const FAULTS_MAX: usize = 32;
+const ERRORS_MAX: usize = 32;
 /// The maximum plausible age of a person or of their documents, in years.
 const LIFE_YEARS: i32 = 130;
 /// The age from which citizens have a passport.
@@ -32,10 +32,10 @@ const PASSPORT_YEARS: i32 = 14;
 /// The kind of a document that the catalogue does not list. The document's note describes it.
 const OTHER: &str = "other";
 /// The maximum number of known document kinds listed in a warning.
-const KINDS_TOLD: usize = 20;
+const KINDS_LISTED: usize = 20;
 
 /// A validation error: a field path and what was expected there.
-type Fault = (String, String);
+type FieldError = (String, String);
 
 /// Returns the office's current local date.
 pub(super) fn today(office: &str, context: &Context<'_>) -> Date {
@@ -53,12 +53,12 @@ pub(super) fn document_kind(kind: &str, service: Option<&Service>) -> (String, V
         [&known.name.ru, &known.name.en].into_iter().any(|one| typed::name_key(one) == name)
     };
     let named = || service.documents.iter().find(is_named).map(|known| known.code.as_str());
-    if let Some(meant) = typed::meant(kind, codes.iter().copied()).or_else(named) {
+    if let Some(meant) = typed::resolve(kind, codes.iter().copied()).or_else(named) {
         return (meant.to_owned(), Vec::new());
     }
     let near = typed::nearest(kind, codes.iter().copied());
     let near = near.map_or_else(String::new, |near| format!("perhaps {near}; "));
-    let known = codes[..codes.len().min(KINDS_TOLD)].join(", ");
+    let known = codes[..codes.len().min(KINDS_LISTED)].join(", ");
     (kind.to_owned(), vec![format!("DOCUMENT_KIND_UNKNOWN {kind}: {near}the service knows {known}")])
 }
 
@@ -73,7 +73,7 @@ pub(super) fn applicants(
     if applicants.is_empty() || applicants.len() > APPLICANTS_MAX {
         return Err(refuse(FIELD_INVALID).with("applicants", format!("1 to {APPLICANTS_MAX}")));
     }
-    let mut faults = Faults::on(today);
+    let mut errors = FieldErrors::on(today);
     for (n, applicant) in applicants.iter().enumerate() {
         let path = format!("applicants[{n}]");
         if let Applicant::AuthorisedRepresentative(representative) = applicant.as_ref() {
@@ -91,9 +91,9 @@ pub(super) fn applicants(
                 .with(path, applicant.receiver_kind().name())
                 .with("receivers", receivers.join(", ")));
         }
-        faults.applicant(&path, applicant)?;
+        errors.applicant(&path, applicant)?;
     }
-    faults.judge(origin)
+    errors.finish(origin)
 }
 
 /// Validates corrected applicants, refusing on errors. An error in an unchanged field that was accepted from
@@ -103,10 +103,10 @@ pub(super) fn corrected(
     after: &[Arc<Applicant>],
     today: Date,
 ) -> Result<Vec<String>, Refusal> {
-    let (mut wrong, mut left) = (Faults::on(today), Faults::on(today));
+    let (mut invalid, mut unchanged) = (FieldErrors::on(today), FieldErrors::on(today));
     for (n, (before, after)) in before.iter().zip(after).enumerate() {
         let path = format!("applicants[{n}]");
-        let (mut known, mut found) = (Faults::on(today), Faults::on(today));
+        let (mut known, mut found) = (FieldErrors::on(today), FieldErrors::on(today));
         // This fails only for overlong values, which were never accepted in the first place.
         let _ = known.applicant(&path, before);
         found.applicant(&path, after)?;
@@ -117,12 +117,12 @@ pub(super) fn corrected(
             .filter(|(before, after)| before != after)
             .map(|(_, (field, _))| format!("{path}.{field}"))
             .collect();
-        for fault in found.all {
-            let as_before = known.all.contains(&fault) && !changed.contains(&fault.0);
-            if as_before { &mut left } else { &mut wrong }.all.push(fault);
+        for error in found.all {
+            let as_before = known.all.contains(&error) && !changed.contains(&error.0);
+            if as_before { &mut unchanged } else { &mut invalid }.all.push(error);
         }
     }
-    wrong.refuse().map(|()| left.told())
+    invalid.refuse().map(|()| unchanged.into_warnings())
 }
 
 /// Adds a positive or negative number of years to a date.
@@ -138,31 +138,31 @@ pub(super) fn required(field: &str, text: &str, max: usize) -> Result<(), Refusa
     expect_len(field, text, max)
 }
 
-struct Faults {
+struct FieldErrors {
     today: Date,
-    all: Vec<Fault>,
+    all: Vec<FieldError>,
 }
 
-impl Faults {
+impl FieldErrors {
     const fn on(today: Date) -> Self {
         Self { today, all: Vec::new() }
     }
 
-    fn judge(self, origin: &Origin) -> Result<Vec<String>, Refusal> {
+    fn finish(self, origin: &Origin) -> Result<Vec<String>, Refusal> {
         match origin.principal.kind.as_str() {
-            "connector" | "portal" => Ok(self.told()),
+            "connector" | "portal" => Ok(self.into_warnings()),
             _ => self.refuse().map(|()| Vec::new()),
         }
     }
 
-    fn told(self) -> Vec<String> {
-        let faults = self.all.into_iter().take(FAULTS_MAX);
-        faults.map(|(field, expected)| format!("FIELD_INVALID {field}: {expected}")).collect()
+    fn into_warnings(self) -> Vec<String> {
+        let errors = self.all.into_iter().take(ERRORS_MAX);
+        errors.map(|(field, expected)| format!("FIELD_INVALID {field}: {expected}")).collect()
     }
 
     fn refuse(self) -> Result<(), Refusal> {
         let mut refusal = refuse(APPLICANT_INVALID);
-        refusal.details.extend(self.all.into_iter().take(FAULTS_MAX));
+        refusal.details.extend(self.all.into_iter().take(ERRORS_MAX));
         if refusal.details.is_empty() { Ok(()) } else { Err(refusal) }
     }
 
@@ -242,7 +242,7 @@ impl Faults {
             }
             Applicant::ForeignEntityRepresentative(representative) => {
                 self.name(path, "name", &representative.name)?;
-                self.grown_up(path, representative.identity.as_ref())?;
+                self.adult(path, representative.identity.as_ref())?;
                 self.line(path, "organisation", &representative.organisation, true)?;
                 self.needed(path, "country", &representative.country, validators::country)?;
                 self.line(path, "registration_number", &representative.registration_number, false)?;
@@ -253,7 +253,7 @@ impl Faults {
             Applicant::AuthorisedRepresentative(representative) => {
                 self.name(path, "name", &representative.name)?;
                 self.number(path, "snils", &representative.snils, validators::snils)?;
-                self.grown_up(path, representative.identity.as_ref())?;
+                self.adult(path, representative.identity.as_ref())?;
                 self.authority(path, &representative.authority)?;
                 self.contact(path, &representative.contact)?;
                 // This recurses only once, because the caller has refused nested representatives.
@@ -301,7 +301,7 @@ impl Faults {
     }
 
     /// Validates the identity document of a representative, who must not be a child.
-    fn grown_up(&mut self, path: &str, identity: Option<&IdentityDocument>) -> Result<(), Refusal> {
+    fn adult(&mut self, path: &str, identity: Option<&IdentityDocument>) -> Result<(), Refusal> {
         if identity.is_some_and(|identity| identity.kind == "birth_certificate") {
             self.add(path, "identity.kind", "the document of somebody of age, not a birth certificate");
         }

@@ -52,7 +52,7 @@ impl Case {
         Ok(decision)
     }
 
-    pub(super) fn put_right(&mut self, corrected: &Corrected) {
+    pub(super) fn apply_correction(&mut self, corrected: &Corrected) {
         for Correction { number, after, .. } in &corrected.applicants {
             let at = usize::try_from(*number).ok().and_then(|number| number.checked_sub(1));
             if let Some(applicant) = at.and_then(|at| self.applicants.get_mut(at)) {

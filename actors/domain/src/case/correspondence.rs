@@ -5,7 +5,7 @@ use super::{Case, Event, Step, check};
 use crate::{
     catalogue::Term,
     entity::{Context, Decision, Refusal},
-    register::{allow_line, expect_text, wrong},
+    register::{allow_line, expect_text, invalid_field},
 };
 use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
@@ -25,7 +25,7 @@ pub enum Means {
 
 /// The delivery details of one request or answer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Way {
+pub struct Correspondence {
     pub means: Means,
     /// The outgoing number of a request or the incoming number of an answer. A telephone call may have none.
     pub number: String,
@@ -39,9 +39,9 @@ pub struct Way {
 /// The delivery details of a request and of its answer. Each is `None` if a channel delivered it or no
 /// details were given.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Ways {
-    pub sent: Option<Box<Way>>,
-    pub answered: Option<Box<Way>>,
+pub struct Correspondences {
+    pub sent: Option<Box<Correspondence>>,
+    pub answered: Option<Box<Correspondence>>,
 }
 
 impl Case {
@@ -49,11 +49,15 @@ impl Case {
     pub(super) fn correspond(
         &self,
         step: &Step,
-        way: &Way,
+        way: &Correspondence,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         if !matches!(step, Step::RequestInteragency { .. } | Step::InteragencyAnswered { .. }) {
-            return Err(wrong("step", "Способ указывается у запроса и у ответа", "a request or an answer"));
+            return Err(invalid_field(
+                "step",
+                "Способ указывается у запроса и у ответа",
+                "a request or an answer",
+            ));
         }
         let mut decision = self.decide_step(step, context)?;
         for event in &mut decision.events {
@@ -68,11 +72,11 @@ impl Case {
                 request.ways.sent = way;
             }
         }
-        Ok(self.up_to_date(decision, context))
+        Ok(self.with_upgrade(decision, context))
     }
 }
 
-impl Way {
+impl Correspondence {
     fn checked(&self, earliest: Option<Date>, today: Date) -> Result<Self, Refusal> {
         allow_line("way.number", "Номер", &self.number, check::CODE_MAX)?;
         allow_line("way.person", "Кто говорил", &self.person, check::LINE_MAX)?;
@@ -89,12 +93,16 @@ impl Way {
         // Authorities use short and internal numbers, which the validator for applicants' telephones would
         // reject.
         if !self.phone.is_empty() && !self.phone.contains(|letter: char| letter.is_ascii_digit()) {
-            return Err(wrong("way.phone", "В номере телефона нет цифр", "a telephone number"));
+            return Err(invalid_field("way.phone", "В номере телефона нет цифр", "a telephone number"));
         }
         let on = self.on.unwrap_or(today);
         if on > today || earliest.is_some_and(|earliest| on < earliest) {
             let russian = "Дата — не позже сегодняшней и не раньше приёма дела; ответ — не раньше запроса";
-            return Err(wrong("way.day", russian, "not after today, nor before acceptance or the request"));
+            return Err(invalid_field(
+                "way.day",
+                russian,
+                "not after today, nor before acceptance or the request",
+            ));
         }
         Ok(Self { on: Some(on), ..self.clone() })
     }

@@ -6,7 +6,7 @@
 //! recalculate ([`Case::recount`]).
 
 use super::{
-    Case, DueDates, Event, Life, Reply, Root, State, Step, StepRecord, Stepped, Suspension,
+    Case, DueDates, Event, Lifecycle, Reply, Root, State, Step, StepRecord, Stepped, Suspension,
     decide::{done, known, stamp},
     timers,
 };
@@ -28,13 +28,13 @@ use std::sync::Arc;
 
 /// The catalogue, office and service that a case's dates depend on.
 #[derive(Clone, Copy)]
-pub(super) struct Place<'a> {
+pub(super) struct TermContext<'a> {
     pub catalogue: &'a Catalogue,
     pub office: &'a Office,
     pub service: &'a Service,
 }
 
-impl Place<'_> {
+impl TermContext<'_> {
     /// Returns the office's local date at a timestamp.
     pub fn date(&self, at_ms: i64) -> Date {
         local_date(at_ms, self.office.utc_offset_minutes)
@@ -47,26 +47,26 @@ impl Place<'_> {
 }
 
 impl Case {
-    pub(super) fn place<'a>(
+    pub(super) fn term_context<'a>(
         &self,
         catalogue: &'a Catalogue,
         directory: &'a Directory,
-    ) -> Result<Place<'a>, Refusal> {
+    ) -> Result<TermContext<'a>, Refusal> {
         let Root { office, service, .. } = self.root.as_ref();
         let office =
             directory.office(office).ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", office.clone()))?;
         let service = catalogue
             .service(service)
             .ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", service.clone()))?;
-        Ok(Place { catalogue, office, service })
+        Ok(TermContext { catalogue, office, service })
     }
 
     /// Returns the finished suspensions with their reasons. If `today` is given, the current suspension is
     /// included as ending then.
-    fn pauses(&self, today: Option<Date>, place: &Place<'_>) -> Vec<(&str, Pause)> {
+    fn pauses(&self, today: Option<Date>, term_context: &TermContext<'_>) -> Vec<(&str, Pause)> {
         let (mut pauses, mut open) = (Vec::new(), None);
         for (_, record) in &self.steps {
-            let day = place.date(record.stamp.at_ms);
+            let day = term_context.date(record.stamp.at_ms);
             if let Step::Suspend { reason, .. } = &record.step {
                 open = Some((reason.as_str(), day));
             } else if record.from == State::Suspended && record.to != State::Suspended {
@@ -84,12 +84,13 @@ impl Case {
         &self,
         due: &DueDates,
         today: Option<Date>,
-        place: &Place<'_>,
+        term_context: &TermContext<'_>,
     ) -> Result<ServiceDeadlines, CatalogueError> {
-        let Place { catalogue, office, service } = place;
+        let TermContext { catalogue, office, service } = term_context;
         let region = office.region.as_str();
         let count = |terms: &ServiceTerms, today| {
-            let pauses: Vec<_> = self.pauses(today, place).into_iter().map(|(_, pause)| pause).collect();
+            let pauses: Vec<_> =
+                self.pauses(today, term_context).into_iter().map(|(_, pause)| pause).collect();
             catalogue.paused_deadlines(terms, due.accepted_on, &pauses, region)
         };
         let accepted_for = self.steps.iter().find_map(|(_, record)| match &record.step {
@@ -102,18 +103,18 @@ impl Case {
         // The case was accepted before terms were recorded. Use the catalogue's terms if they reproduce the
         // stored deadlines, or if the calendar has evidently changed. Otherwise the service's terms have
         // changed since.
-        let (terms, told) = (service.terms(), &due.deadlines);
+        let (terms, stored) = (service.terms(), &due.deadlines);
         let now = count(&terms, None)?;
-        let same = (now.execution.date, now.ready.date) == (told.execution.date, told.ready.date);
-        let moved = now.ready.provisional != told.ready.provisional
-            || !catalogue.is_working_day(told.execution.date, region)?
-            || !catalogue.is_working_day(told.ready.date, region)?;
+        let same = (now.execution.date, now.ready.date) == (stored.execution.date, stored.ready.date);
+        let moved = now.ready.provisional != stored.ready.provisional
+            || !catalogue.is_working_day(stored.execution.date, region)?
+            || !catalogue.is_working_day(stored.ready.date, region)?;
         match (today, &self.root.life) {
             _ if same || moved => count(&terms, today),
-            (Some(today), Life::Suspended(suspension)) => {
-                catalogue.resumed_deadlines(service, told, suspension.since, today, region)
+            (Some(today), Lifecycle::Suspended(suspension)) => {
+                catalogue.resumed_deadlines(service, stored, suspension.since, today, region)
             }
-            _ => Ok(told.clone()),
+            _ => Ok(stored.clone()),
         }
     }
 
@@ -122,24 +123,25 @@ impl Case {
     pub(super) fn suspension(
         &self,
         reason: &str,
-        asked: Option<&Term>,
+        requested: Option<&Term>,
         today: Date,
-        place: &Place<'_>,
+        term_context: &TermContext<'_>,
     ) -> Result<(Suspension, Option<Term>), Refusal> {
-        let Some(known) = place.service.suspension(reason) else {
-            let known: Vec<_> = place.service.suspensions.iter().map(|reason| reason.code.as_str()).collect();
+        let Some(known) = term_context.service.suspension(reason) else {
+            let known: Vec<_> =
+                term_context.service.suspensions.iter().map(|reason| reason.code.as_str()).collect();
             return Err(refuse(SUSPENSION_REASON_UNKNOWN)
                 .with("reason", reason)
                 .with("known", known.join(", ")));
         };
-        if asked.is_some_and(|term| term.days == 0) {
+        if requested.is_some_and(|term| term.days == 0) {
             return Err(refuse(FIELD_INVALID).with("term.days", "at least 1"));
         }
         let term = match &known.longest {
-            Some(longest) => Some(self.within_act(known, longest, asked, today, place)?),
-            None => asked.copied(),
+            Some(longest) => Some(self.within_act(known, longest, requested, today, term_context)?),
+            None => requested.copied(),
         };
-        let until = term.map(|term| place.last_day(&term, today)).transpose()?;
+        let until = term.map(|term| term_context.last_day(&term, today)).transpose()?;
         Ok((Suspension { from: self.state(), reason: reason.to_owned(), since: today, until }, term))
     }
 
@@ -149,22 +151,26 @@ impl Case {
         &self,
         reason: &SuspensionReason,
         longest: &Term,
-        asked: Option<&Term>,
+        requested: Option<&Term>,
         today: Date,
-        place: &Place<'_>,
+        term_context: &TermContext<'_>,
     ) -> Result<Term, Refusal> {
-        let mut had = Term { days: 0, ..*longest };
-        for (_, pause) in self.pauses(None, place).iter().filter(|(code, _)| *code == reason.code) {
-            let days =
-                place.catalogue.days_between(had.kind, pause.since, pause.resumed, &place.office.region)?;
-            had.days = had.days.saturating_add(days);
+        let mut used = Term { days: 0, ..*longest };
+        for (_, pause) in self.pauses(None, term_context).iter().filter(|(code, _)| *code == reason.code) {
+            let days = term_context.catalogue.days_between(
+                used.kind,
+                pause.since,
+                pause.resumed,
+                &term_context.office.region,
+            )?;
+            used.days = used.days.saturating_add(days);
         }
-        let left = Term { days: longest.days.saturating_sub(had.days), ..*longest };
-        let term = *asked.unwrap_or(&left);
+        let left = Term { days: longest.days.saturating_sub(used.days), ..*longest };
+        let term = *requested.unwrap_or(&left);
         let fits = if term.kind == left.kind {
             term.days <= left.days
         } else {
-            place.last_day(&term, today)? <= place.last_day(&left, today)?
+            term_context.last_day(&term, today)? <= term_context.last_day(&left, today)?
         };
         if fits && left.days > 0 {
             return Ok(term);
@@ -173,42 +179,49 @@ impl Case {
             .with("reason", reason.code.clone())
             .with("longest", longest.to_string())
             .with("act", reason.source.act.clone());
-        let (of_ru, of_en) = if had.days == 0 {
+        let (of_ru, of_en) = if used.days == 0 {
             (String::new(), String::new())
         } else {
-            refusal = refusal.with("had", had.to_string());
-            (format!(", из них уже использовано {}", had.days), format!(", of which it has had {}", had.days))
+            refusal = refusal.with("had", used.to_string());
+            (
+                format!(", из них уже использовано {}", used.days),
+                format!(", of which it has had {}", used.days),
+            )
         };
-        refusal.text_ru =
-            format!("Акт допускает приостановление по этому основанию не дольше {}{of_ru}", of_days(longest));
+        refusal.text_ru = format!(
+            "Акт допускает приостановление по этому основанию не дольше {}{of_ru}",
+            genitive_days(longest)
+        );
         refusal.text_en = format!("The act allows a suspension for this reason of at most {longest}{of_en}");
         Err(refusal)
     }
 
     /// Returns a root holding only the life cycle state, deadlines and markers, recalculated under the
     /// current calendars.
-    fn counted(&self, place: &Place<'_>) -> Result<Root, CatalogueError> {
-        let region = place.office.region.as_str();
-        let rolled = |day: Date| Ok(place.catalogue.next_working_day(day, region)?.date);
+    fn recalculated(&self, term_context: &TermContext<'_>) -> Result<Root, CatalogueError> {
+        let region = term_context.office.region.as_str();
+        let rolled = |day: Date| Ok(term_context.catalogue.next_working_day(day, region)?.date);
         let mut life = self.root.life.clone();
         match &mut life {
-            Life::Suspended(Suspension { since, until: Some(until), .. }) => {
+            Lifecycle::Suspended(Suspension { since, until: Some(until), .. }) => {
                 let term = self.steps.iter().rev().find_map(|(_, record)| match &record.step {
                     Step::Suspend { term, .. } => *term,
                     _ => None,
                 });
                 *until = match term {
-                    Some(term) => place.last_day(&term, *since)?,
+                    Some(term) => term_context.last_day(&term, *since)?,
                     None => rolled(*until)?,
                 };
             }
-            Life::ReadyForIssue { since_ms, keep_until, .. } => {
-                *keep_until = match (*keep_until, &place.service.storage) {
+            Lifecycle::ReadyForIssue { since_ms, keep_until, .. } => {
+                *keep_until = match (*keep_until, &term_context.service.storage) {
                     // The storage term may have changed since. Only roll the date forward, so a result is
                     // stored longer rather than shorter.
                     (Some(last), _) => Some(rolled(last)?),
                     // The year's calendar was missing when the result became ready.
-                    (None, Some(storage)) => Some(place.last_day(&storage.term, place.date(*since_ms))?),
+                    (None, Some(storage)) => {
+                        Some(term_context.last_day(&storage.term, term_context.date(*since_ms))?)
+                    }
                     (None, None) => None,
                 };
             }
@@ -218,40 +231,40 @@ impl Case {
         if let Some(due) =
             due.as_mut().filter(|_| life.state().term_runs() || life.state() == State::Suspended)
         {
-            due.deadlines = self.deadlines(due, None, place)?;
+            due.deadlines = self.deadlines(due, None, term_context)?;
         }
         Ok(Root { life, due, marks: self.root.marks.clone(), ..Root::default() })
     }
 
     /// Returns true if [`Command::Recount`](super::Command::Recount) would change the case's dates or timers.
     /// `timer` returns the due time of a named timer.
-    pub fn is_miscounted(
+    pub fn needs_recount(
         &self,
         catalogue: &Catalogue,
         directory: &Directory,
         timer: impl Fn(&str) -> Option<i64>,
     ) -> bool {
         // Nothing can be calculated without the office, the service and the year's calendar.
-        let Ok(place) = self.place(catalogue, directory) else { return false };
-        let Ok(now) = self.counted(&place) else { return false };
-        !self.is_as(&now)
-            || timers::wanted(&self.root, &place)
+        let Ok(term_context) = self.term_context(catalogue, directory) else { return false };
+        let Ok(now) = self.recalculated(&term_context) else { return false };
+        !self.has_same_dates(&now)
+            || timers::wanted(&self.root, &term_context)
                 .iter()
                 .any(|(mark, due_ms)| timer(mark.timer()) != Some(*due_ms))
     }
 
-    fn is_as(&self, now: &Root) -> bool {
+    fn has_same_dates(&self, now: &Root) -> bool {
         (&self.root.life, &self.root.due) == (&now.life, &now.due)
     }
 
     pub(super) fn recount(&self, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         known(self)?;
-        let place = self.place(context.catalogue, context.directory)?;
-        let mut now = self.counted(&place)?;
-        let event = if self.is_as(&now) {
+        let term_context = self.term_context(context.catalogue, context.directory)?;
+        let mut now = self.recalculated(&term_context)?;
+        let event = if self.has_same_dates(&now) {
             Event::TimersSet
         } else {
-            let cleared = timers::clear_outdated(&mut now, context.now_ms, &place);
+            let cleared = timers::clear_outdated(&mut now, context.now_ms, &term_context);
             let state = self.state();
             let record = StepRecord {
                 number: self.root.steps_last + 1,
@@ -274,7 +287,7 @@ impl Case {
             }))
         };
         // The existing timers were calculated with another calendar, so set them all again.
-        let timers: Vec<_> = timers::wanted(&now, &place)
+        let timers: Vec<_> = timers::wanted(&now, &term_context)
             .into_iter()
             .map(|(mark, due_ms)| TimerChange::Set { name: mark.timer().to_owned(), due_ms })
             .collect();
@@ -290,20 +303,20 @@ impl Root {
     /// day of storage.
     fn awaited(&self) -> Option<Date> {
         match &self.life {
-            Life::ReadyForIssue { keep_until, .. } => *keep_until,
+            Lifecycle::ReadyForIssue { keep_until, .. } => *keep_until,
             _ => self.due.as_ref().map(|due| due.deadlines.ready.date),
         }
     }
 }
 
 /// Formats a term in the Russian genitive that follows "не дольше", e.g. `30 календарных дней`.
-fn of_days(term: &Term) -> String {
+fn genitive_days(term: &Term) -> String {
     let one = term.days % 10 == 1 && term.days % 100 != 11;
-    let words = match (term.kind, one) {
+    let unit = match (term.kind, one) {
         (DayKind::Working, true) => "рабочего дня",
         (DayKind::Working, false) => "рабочих дней",
         (DayKind::Calendar, true) => "календарного дня",
         (DayKind::Calendar, false) => "календарных дней",
     };
-    format!("{} {words}", term.days)
+    format!("{} {unit}", term.days)
 }

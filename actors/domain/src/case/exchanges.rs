@@ -5,11 +5,11 @@
 //! (`crate::catalogue::Ask`). Each is an interagency request that is counted, recorded and blocks the case
 //! just like a manual one. An [`Exchange`] with the same number records what was sent and received.
 
-use super::{InteragencyRequest, Life, Numbered, Part, StepRecord, get, part_name, put};
+use super::{InteragencyRequest, Lifecycle, Numbered, Part, StepRecord, get, part_name, put};
 use crate::{
-    catalogue::{AskOrder, Wait},
+    catalogue::{SendOrder, Wait},
     entity::PartName,
-    exchange::{BodyRef, Content, Letter, Outcome},
+    exchange::{BodyRef, Content, InboundMessage, Outcome},
     file::FileId,
     since::Since,
 };
@@ -18,11 +18,11 @@ use std::sync::Arc;
 
 /// The maximum number of inbound messages per case. Further ones are parked at their channel for a person to
 /// handle.
-pub const LETTERS_MAX: u32 = 200;
+pub const INBOUND_MAX: u32 = 200;
 
 /// The content of one request in a request group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AskBody {
+pub struct RequestBody {
     pub subject: String,
     /// The ordering key, or empty. If the channel orders by key, requests with the same key are delivered in
     /// order.
@@ -32,22 +32,22 @@ pub struct AskBody {
 
 /// A group of outbound requests made for a case, and its status.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Asking {
+pub struct RequestGroup {
     /// The group's number within the case, from 1.
     pub number: u32,
     /// The group's code in the service's process.
     pub code: String,
     pub wait: Wait,
-    pub order: AskOrder,
+    pub order: SendOrder,
     pub blocking: bool,
     /// The numbers of the group's requests, in order.
     pub requests: Vec<u32>,
     pub asked_ms: i64,
-    pub state: AskingState,
+    pub state: GroupState,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum AskingState {
+pub enum GroupState {
     Open,
     /// The group has received the successful answers that it requires.
     Satisfied {
@@ -58,7 +58,7 @@ pub enum AskingState {
     },
 }
 
-impl AskingState {
+impl GroupState {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Open => "open",
@@ -123,11 +123,11 @@ impl ExchangeState {
 
 /// An inbound message that a channel delivered to the case.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct CaseLetter {
+pub struct CaseInbound {
     /// The message's number within the case, from 1.
     pub number: u32,
     pub channel: String,
-    pub letter: Letter,
+    pub letter: InboundMessage,
     pub taken_ms: i64,
     /// True once the body has been deleted after the retention year, as in [`Exchange::forgotten`].
     pub forgotten: bool,
@@ -135,16 +135,16 @@ pub struct CaseLetter {
 
 /// The atomic change that a new request group or an answer makes to a case.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Dealt {
-    pub asking: Option<Arc<Asking>>,
+pub struct ExchangeUpdate {
+    pub asking: Option<Arc<RequestGroup>>,
     pub exchanges: Vec<Arc<Exchange>>,
     pub requests: Vec<Arc<InteragencyRequest>>,
     pub records: Vec<Arc<StepRecord>>,
     /// The new life cycle state, or `None` if it is unchanged.
-    pub life: Option<Life>,
+    pub life: Option<Lifecycle>,
 }
 
-impl Dealt {
+impl ExchangeUpdate {
     pub(super) fn touched(&self) -> Vec<PartName> {
         let asking = self.asking.iter().map(|asking| part_name("asking", asking.number));
         let exchanges = self.exchanges.iter().map(|exchange| part_name("exchange", exchange.number));
@@ -156,30 +156,30 @@ impl Dealt {
 
 /// A case's request groups, exchanges and inbound messages. Most cases have none.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Dealings {
-    pub askings: Numbered<Asking>,
+pub(super) struct Traffic {
+    pub groups: Numbered<RequestGroup>,
     pub exchanges: Numbered<Exchange>,
-    pub letters: Numbered<CaseLetter>,
+    pub inbound: Numbered<CaseInbound>,
 }
 
-impl Dealings {
-    pub fn put_asking(&mut self, asking: &Arc<Asking>) {
-        put(&mut self.askings, asking.number, Arc::clone(asking));
+impl Traffic {
+    pub fn put_group(&mut self, asking: &Arc<RequestGroup>) {
+        put(&mut self.groups, asking.number, Arc::clone(asking));
     }
 
     pub fn put_exchange(&mut self, exchange: &Arc<Exchange>) {
         put(&mut self.exchanges, exchange.number, Arc::clone(exchange));
     }
 
-    pub fn put_letter(&mut self, letter: &Arc<CaseLetter>) {
-        put(&mut self.letters, letter.number, Arc::clone(letter));
+    pub fn put_inbound(&mut self, letter: &Arc<CaseInbound>) {
+        put(&mut self.inbound, letter.number, Arc::clone(letter));
     }
 
     pub fn part(&self, kind: &str, number: u32) -> Option<Part> {
         match kind {
-            "asking" => get(&self.askings, number).cloned().map(Part::Asking),
+            "asking" => get(&self.groups, number).cloned().map(Part::Asking),
             "exchange" => get(&self.exchanges, number).cloned().map(Part::Exchange),
-            "letter" => get(&self.letters, number).cloned().map(Part::Letter),
+            "letter" => get(&self.inbound, number).cloned().map(Part::Letter),
             _ => None,
         }
     }

@@ -6,7 +6,7 @@ use crate::{
     entity::{Context, EntityRef, Kind, Send},
     entry::{NewEntry, Value, entry_id},
     people::Applicant,
-    register::{Column, Source, Word, definition::VALUE_MAX},
+    register::{Column, RegisterMessage, Source, definition::VALUE_MAX},
 };
 
 impl Case {
@@ -14,7 +14,7 @@ impl Case {
     pub(super) fn feed(&self, step: &Step, context: &Context<'_>) -> Vec<Send> {
         let Step::ReceiveResult { reference, note } = step else { return Vec::new() };
         let value = |column: &Column| {
-            let text = self.says(column.source, (reference, note), context);
+            let text = self.source_text(column.source, (reference, note), context);
             let text: String =
                 text.split_whitespace().collect::<Vec<_>>().join(" ").chars().take(VALUE_MAX).collect();
             let personal = column.source.personal();
@@ -24,12 +24,12 @@ impl Case {
             let values = register.columns.iter().filter_map(value).collect();
             let entry = NewEntry { office: self.root.office.clone(), case: self.id.to_string(), values };
             let target = EntityRef { kind: Kind::Entry, id: entry_id(&register.code, &self.id) };
-            Word::Enter(Box::new(entry)).to(target)
+            RegisterMessage::Enter(Box::new(entry)).to(target)
         });
         sends.collect()
     }
 
-    fn says(&self, source: Source, (reference, note): (&str, &str), context: &Context<'_>) -> String {
+    fn source_text(&self, source: Source, (reference, note): (&str, &str), context: &Context<'_>) -> String {
         let root = &self.root;
         let applicant = self.applicants().next().map(|first| match first {
             Applicant::AuthorisedRepresentative(representative) => &*representative.principal,

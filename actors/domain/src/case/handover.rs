@@ -8,13 +8,13 @@
 //! - Steps ordered by a register are recorded in the name of the officer who gave the register the command.
 
 use super::{
-    AskBody, AskingState, Case, Event, Reply, State, Step,
+    Case, Event, GroupState, Reply, RequestBody, State, Step,
     decide::{done, known},
     inbox::Review,
-    set::{Gap, SetDocument, Way},
+    set::{Gap, Medium, SetDocument},
 };
 use crate::{
-    catalogue::{Ask, Catalogue},
+    catalogue::{Catalogue, GroupSpec},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, Refusal, Send},
     file::FileId,
     level,
@@ -23,7 +23,7 @@ use crate::{
         ASK_OPEN, ASK_UNKNOWN, AUTHORITY_OTHER, CASE_NOT_ON_TRANSFER, CASE_NOT_READY, CASE_ON_TRANSFER,
         FIELD_INVALID, MESSAGE_UNEXPECTED, OFFICE_FOREIGN, SET_CHANGED, SET_INCOMPLETE, SET_TAKEN, refuse,
     },
-    transfer::{self, Back, Ordered, Purpose, Report, Stands},
+    transfer::{self, AuthorityResponse, LineStatus, OrderKind, Purpose, Report},
     validators::expect_line,
 };
 use serde::{Deserialize, Serialize};
@@ -49,7 +49,7 @@ pub struct Placement {
     pub transfer: String,
     pub number: String,
     pub purpose: Purpose,
-    pub stands: Stands,
+    pub stands: LineStatus,
     /// The reason for sending an incomplete set. Empty if the set was complete.
     pub reason: String,
 }
@@ -81,12 +81,14 @@ pub struct Dispatch {
     pub reason: String,
     /// The documents that the bodies list. The case checks that they still match its set.
     pub documents: Vec<SetDocument>,
-    pub bodies: Vec<AskBody>,
+    pub bodies: Vec<RequestBody>,
 }
 
 /// Returns the service's request groups that carry document sets.
-pub fn set_asks<'a>(catalogue: &'a Catalogue, service: &'a str) -> impl Iterator<Item = &'a Ask> {
-    catalogue.asks_of(service).filter(|ask| ask.requests.iter().all(|request| request.kind == SET_KIND))
+pub fn set_groups<'a>(catalogue: &'a Catalogue, service: &'a str) -> impl Iterator<Item = &'a GroupSpec> {
+    catalogue
+        .request_groups_of(service)
+        .filter(|ask| ask.requests.iter().all(|request| request.kind == SET_KIND))
 }
 
 pub(super) fn event(event: HandoverEvent) -> Event {
@@ -102,7 +104,7 @@ fn report(transfer: &str, report: Report) -> Send {
 
 /// Returns the reason to store for an incomplete set, refusing if none is given. A complete set stores no
 /// reason.
-fn excuse(gaps: &[Gap], reason: &str) -> Result<String, Refusal> {
+fn incomplete_reason(gaps: &[Gap], reason: &str) -> Result<String, Refusal> {
     expect_line("reason", reason, transfer::LINE_MAX)?;
     match (gaps.is_empty(), reason.trim()) {
         (true, _) => Ok(String::new()),
@@ -121,18 +123,19 @@ impl Case {
 
     /// Returns why the set is on its register despite being incomplete. Empty if it was complete, or was
     /// completed before the handover.
-    pub fn excuse(&self, catalogue: &Catalogue) -> &str {
-        let complete = |service| self.set(service, Way::Paper).gaps.is_empty();
-        let mended = |placement: &&Placement| {
-            placement.stands == Stands::Listed && catalogue.service(&self.root.service).is_some_and(complete)
+    pub fn incomplete_reason(&self, catalogue: &Catalogue) -> &str {
+        let complete = |service| self.set(service, Medium::Paper).gaps.is_empty();
+        let completed = |placement: &&Placement| {
+            placement.stands == LineStatus::Listed
+                && catalogue.service(&self.root.service).is_some_and(complete)
         };
-        self.placement().filter(|placement| !mended(placement)).map_or("", |placement| &placement.reason)
+        self.placement().filter(|placement| !completed(placement)).map_or("", |placement| &placement.reason)
     }
 
     /// Returns the latest sending of the set through a channel, and its status.
-    pub fn sending(&self) -> Option<(&Sending, AskingState)> {
+    pub fn sending(&self) -> Option<(&Sending, GroupState)> {
         let sending = self.handover.as_ref()?.sending.as_ref()?;
-        let asking = self.askings().find(|asking| asking.number == sending.asking)?;
+        let asking = self.request_groups().find(|asking| asking.number == sending.asking)?;
         Some((sending, asking.state))
     }
 
@@ -143,8 +146,8 @@ impl Case {
             return Err(refuse(CASE_ON_TRANSFER).with("transfer", placement.number.clone()));
         }
         match (purpose, self.sending()) {
-            (Purpose::Sets, Some((_, AskingState::Open))) => return Err(refuse(ASK_OPEN)),
-            (Purpose::Sets, Some((_, AskingState::Satisfied { .. }))) => return Err(refuse(SET_TAKEN)),
+            (Purpose::Sets, Some((_, GroupState::Open))) => return Err(refuse(ASK_OPEN)),
+            (Purpose::Sets, Some((_, GroupState::Satisfied { .. }))) => return Err(refuse(SET_TAKEN)),
             _ => {}
         }
         if self.suits(purpose) {
@@ -162,7 +165,7 @@ impl Case {
         }
     }
 
-    pub(super) fn note_handover(&mut self, event: &HandoverEvent) {
+    pub(super) fn apply_handover(&mut self, event: &HandoverEvent) {
         let handover = Arc::make_mut(self.handover.get_or_insert_default());
         match event {
             HandoverEvent::Placed(placement) => handover.placement = Some(placement.clone()),
@@ -187,7 +190,7 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<(), Refusal> {
         let case = self.after(decision, context);
-        let next = case.up_to_date(case.with_release(case.decide_step(step, context)?), context);
+        let next = case.with_upgrade(case.with_release(case.decide_step(step, context)?), context);
         decision.events.extend(next.events);
         decision.sends.extend(next.sends);
         decision.timers.extend(next.timers);
@@ -202,9 +205,9 @@ impl Case {
         };
         let after = self.after(&decision, context);
         let stands = match (placement.stands, after.state()) {
-            (Stands::Listed, _) if !after.suits(placement.purpose) => Stands::Off,
-            (Stands::Out, State::ResultReceived) => Stands::ResultBack,
-            (Stands::Out, State::Refused) => Stands::RefusalBack,
+            (LineStatus::Listed, _) if !after.suits(placement.purpose) => LineStatus::Off,
+            (LineStatus::Out, State::ResultReceived) => LineStatus::ResultBack,
+            (LineStatus::Out, State::Refused) => LineStatus::RefusalBack,
             _ => return decision,
         };
         decision.events.push(event(HandoverEvent::Placed(Placement { stands, ..placement.clone() })));
@@ -228,28 +231,34 @@ impl Case {
         };
         let context = &Context { origin: &order.by, ..*context };
         let own = self.placement().filter(|placement| placement.transfer == source.id);
-        let stood = own.map_or(Stands::Off, |placement| placement.stands);
+        let previous = own.map_or(LineStatus::Off, |placement| placement.stands);
         let mut decision = done(Vec::new(), Reply::None);
         let followed = match (&order.what, own.map(|own| (own, own.stands))) {
-            (Ordered::List { number, authority, purpose, reason }, _) => {
+            (OrderKind::List { number, authority, purpose, reason }, _) => {
                 self.list(&source.id, authority, *purpose, reason, context).map(|reason| {
                     let (transfer, number) = (source.id.clone(), number.clone());
-                    Some(Placement { transfer, number, purpose: *purpose, stands: Stands::Listed, reason })
+                    Some(Placement {
+                        transfer,
+                        number,
+                        purpose: *purpose,
+                        stands: LineStatus::Listed,
+                        reason,
+                    })
                 })
             }
-            (Ordered::Unlist, Some((own, Stands::Listed))) => {
-                Ok(Some(Placement { stands: Stands::Off, ..own.clone() }))
+            (OrderKind::Unlist, Some((own, LineStatus::Listed))) => {
+                Ok(Some(Placement { stands: LineStatus::Off, ..own.clone() }))
             }
-            (Ordered::Unlist, _) => Ok(None),
-            (Ordered::HandOver, Some((own, Stands::Listed))) => {
-                let reason = self.excuse(context.catalogue).to_owned();
+            (OrderKind::Unlist, _) => Ok(None),
+            (OrderKind::HandOver, Some((own, LineStatus::Listed))) => {
+                let reason = self.incomplete_reason(context.catalogue).to_owned();
                 let handed = self.hand_over(own, &mut decision, context);
                 handed.map(|stands| Some(Placement { stands, reason, ..own.clone() }))
             }
-            (Ordered::CheckOff(back), Some((own, Stands::Out))) => self
+            (OrderKind::CheckOff(back), Some((own, LineStatus::Out))) => self
                 .come_back(back, &mut decision, context)
                 .map(|stands| Some(Placement { stands, ..own.clone() })),
-            (Ordered::HandOver | Ordered::CheckOff(_), _) => {
+            (OrderKind::HandOver | OrderKind::CheckOff(_), _) => {
                 Err(refuse(CASE_NOT_ON_TRANSFER).with("state", self.state().name()))
             }
         };
@@ -258,11 +267,12 @@ impl Case {
             Err(refusal) => {
                 decision = done(Vec::new(), Reply::None);
                 // The register was handed over without this case, so it must not hold the case forever.
-                let left = own.filter(|_| order.what == Ordered::HandOver && stood == Stands::Listed);
-                (left.map(|own| Placement { stands: Stands::Off, ..own.clone() }), Some(refusal))
+                let left =
+                    own.filter(|_| order.what == OrderKind::HandOver && previous == LineStatus::Listed);
+                (left.map(|own| Placement { stands: LineStatus::Off, ..own.clone() }), Some(refusal))
             }
         };
-        let stands = placement.as_ref().map_or(stood, |placement| placement.stands);
+        let stands = placement.as_ref().map_or(previous, |placement| placement.stands);
         decision.events.extend(placement.map(HandoverEvent::Placed).map(event));
         decision.sends.push(report(&source.id, Report { answers: true, stands, declined }));
         Ok(decision)
@@ -280,7 +290,7 @@ impl Case {
         if transfer::parse_id(transfer).is_none_or(|(office, _)| office != self.root.office) {
             return Err(refuse(OFFICE_FOREIGN));
         }
-        let service = self.place(context.catalogue, context.directory)?.service;
+        let service = self.term_context(context.catalogue, context.directory)?.service;
         if service.authority != authority {
             return Err(refuse(AUTHORITY_OTHER).with("authority", service.authority.clone()));
         }
@@ -288,7 +298,7 @@ impl Case {
         match purpose {
             Purpose::Sets => {
                 self.expect_satisfied(context)?;
-                excuse(&self.set(service, Way::Paper).gaps, reason)
+                incomplete_reason(&self.set(service, Medium::Paper).gaps, reason)
             }
             Purpose::Unclaimed => Ok(String::new()),
         }
@@ -299,30 +309,30 @@ impl Case {
         placement: &Placement,
         decision: &mut Decision<Self>,
         context: &Context<'_>,
-    ) -> Result<Stands, Refusal> {
+    ) -> Result<LineStatus, Refusal> {
         if placement.purpose == Purpose::Sets {
             let step = Step::SendToAuthority { register_number: placement.number.clone() };
-            return self.then_step(decision, &step, context).map(|()| Stands::Out);
+            return self.then_step(decision, &step, context).map(|()| LineStatus::Out);
         }
         if self.state() == State::ReadyForIssue {
             self.then_step(decision, &Step::MarkUnclaimed, context)?;
         }
-        self.then_step(decision, &Step::Archive, context).map(|()| Stands::Returned)
+        self.then_step(decision, &Step::Archive, context).map(|()| LineStatus::Returned)
     }
 
     fn come_back(
         &self,
-        back: &Back,
+        back: &AuthorityResponse,
         decision: &mut Decision<Self>,
         context: &Context<'_>,
-    ) -> Result<Stands, Refusal> {
+    ) -> Result<LineStatus, Refusal> {
         if matches!(self.state(), State::Withdrawn | State::Archived) {
-            return Ok(Stands::PapersBack);
+            return Ok(LineStatus::PapersBack);
         }
         let reference = back.reference.clone();
         let (step, stands) = match back.refusal.clone() {
-            None => (Step::ReceiveResult { reference, note: String::new() }, Stands::ResultBack),
-            Some(reason) => (Step::ReceiveRefusal { reason, reference }, Stands::RefusalBack),
+            None => (Step::ReceiveResult { reference, note: String::new() }, LineStatus::ResultBack),
+            Some(reason) => (Step::ReceiveRefusal { reason, reference }, LineStatus::RefusalBack),
         };
         self.then_step(decision, &step, context)?;
         if back.ready {
@@ -332,17 +342,17 @@ impl Case {
     }
 
     /// Decides a request group with caller-supplied bodies. Document sets cannot be sent this way.
-    pub(super) fn plain_ask(
+    pub(super) fn plain_request(
         &self,
         code: &str,
-        bodies: &[AskBody],
+        bodies: &[RequestBody],
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        let is_set = set_asks(context.catalogue, &self.root.service).any(|ask| ask.code == code);
-        if is_set && level::allows(context.level, level::PAPERS) {
+        let is_set = set_groups(context.catalogue, &self.root.service).any(|ask| ask.code == code);
+        if is_set && level::allows(context.level, level::DOCUMENTS) {
             return Err(refuse(FIELD_INVALID).with("code", "no ask of a set: SendDocumentSet sends those"));
         }
-        Ok(self.with_report(self.decide_ask(code, bodies, context)?, context))
+        Ok(self.with_report(self.decide_request_group(code, bodies, context)?, context))
     }
 
     pub(super) fn send_set(
@@ -352,18 +362,18 @@ impl Case {
     ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
         self.expect_free_for(Purpose::Sets)?;
-        let asks = || set_asks(context.catalogue, &self.root.service);
+        let asks = || set_groups(context.catalogue, &self.root.service);
         let ask = asks().find(|ask| ask.code == dispatch.code).ok_or_else(|| {
             let known: Vec<_> = asks().map(|ask| ask.code.as_str()).collect();
             refuse(ASK_UNKNOWN).with("ask", dispatch.code.clone()).with("known", known.join(", "))
         })?;
         self.expect_satisfied_but(Some(&ask.code), context)?;
-        let set = self.set(self.place(context.catalogue, context.directory)?.service, Way::Channel);
-        let reason = excuse(&set.gaps, &dispatch.reason)?;
+        let set = self.set(self.term_context(context.catalogue, context.directory)?.service, Medium::Channel);
+        let reason = incomplete_reason(&set.gaps, &dispatch.reason)?;
         if set.documents != dispatch.documents {
             return Err(refuse(SET_CHANGED));
         }
-        let mut decision = self.decide_ask(&dispatch.code, &dispatch.bodies, context)?;
+        let mut decision = self.decide_request_group(&dispatch.code, &dispatch.bodies, context)?;
         if let Reply::Asked { asking, .. } = decision.reply {
             decision.events.push(event(HandoverEvent::SetSent(Sending {
                 asking,
@@ -381,8 +391,8 @@ impl Case {
         mut decision: Decision<Self>,
         context: &Context<'_>,
     ) -> Decision<Self> {
-        let Some((sending, AskingState::Open)) = self.sending() else { return decision };
-        if matches!(self.after(&decision, context).sending(), Some((_, AskingState::Satisfied { .. }))) {
+        let Some((sending, GroupState::Open)) = self.sending() else { return decision };
+        if matches!(self.after(&decision, context).sending(), Some((_, GroupState::Satisfied { .. }))) {
             let by = self.exchanges().find(|exchange| exchange.asking == sending.asking);
             let register_number = by.map(|exchange| exchange.channel.clone()).unwrap_or_default();
             let mut moved = decision.clone();

@@ -17,11 +17,11 @@ use serde::{Deserialize, Serialize};
 
 /// The maximum number of days an applicant may be given to supply documents. A later date is treated as a
 /// mistyped year.
-const PAPERS_DAYS_MAX: i32 = 366;
+const DOCUMENTS_DAYS_MAX: i32 = 366;
 
 /// An officer's response to an application that is not accepted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Verdict {
+pub enum ReviewResult {
     /// More documents are requested, and the application keeps waiting. `until` is the last day, in the
     /// office's local time.
     PapersAsked { what: String, until: Date },
@@ -31,18 +31,18 @@ pub enum Verdict {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Review {
-    pub verdict: Verdict,
+    pub verdict: ReviewResult,
     pub stamp: Stamp,
 }
 
 impl Case {
     /// Returns true if a portal or connector opened the case.
-    pub fn came_from_outside(&self) -> bool {
+    pub fn is_external(&self) -> bool {
         self.root.opened.as_ref().is_some_and(|opened| opened.by.kind != "operator")
     }
 
     pub fn is_in_inbox(&self) -> bool {
-        self.came_from_outside() && self.state() == State::Draft
+        self.is_external() && self.state() == State::Draft
     }
 
     /// Returns the latest inbox review by an officer.
@@ -51,38 +51,38 @@ impl Case {
     }
 
     /// Returns true if a document or scan has arrived since documents were requested.
-    pub fn papers_came(&self) -> bool {
+    pub fn documents_arrived(&self) -> bool {
         self.review().is_some_and(|review| {
             let scans = self.scans.iter().filter(|(_, scan)| !scan.files.is_empty());
             // An officer's edit, such as rotating a page, is not a submission.
-            let brought = scans.map(|(_, scan)| &scan.changed).filter(|stamp| stamp.by.kind != "operator");
+            let submitted = scans.map(|(_, scan)| &scan.changed).filter(|stamp| stamp.by.kind != "operator");
             let mut times =
-                self.documents().map(|document| document.added_ms).chain(brought.map(|stamp| stamp.at_ms));
-            matches!(review.verdict, Verdict::PapersAsked { .. })
+                self.documents().map(|document| document.added_ms).chain(submitted.map(|stamp| stamp.at_ms));
+            matches!(review.verdict, ReviewResult::PapersAsked { .. })
                 && times.any(|at_ms| at_ms > review.stamp.at_ms)
         })
     }
 
     pub(super) fn decide_review(
         &self,
-        verdict: &Verdict,
+        verdict: &ReviewResult,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
-        let turned_away = matches!(verdict, Verdict::Refused { .. }) && self.state() == State::Draft;
+        let turned_away = matches!(verdict, ReviewResult::Refused { .. }) && self.state() == State::Draft;
         if !self.is_in_inbox() && !turned_away {
             return Err(refuse(APPLICATION_NOT_WAITING).with("state", self.state().name()));
         }
         let mut decision = done(Vec::new(), Reply::None);
         match verdict {
-            Verdict::PapersAsked { what, until } => {
+            ReviewResult::PapersAsked { what, until } => {
                 check::required("what", what, check::TEXT_MAX)?;
                 let today = check::today(&self.root.office, context);
-                if *until < today || *until > plus_days(today, PAPERS_DAYS_MAX) {
+                if *until < today || *until > plus_days(today, DOCUMENTS_DAYS_MAX) {
                     return Err(refuse(FIELD_INVALID).with("until", "from today to a year ahead"));
                 }
             }
-            Verdict::Refused { reason } => {
+            ReviewResult::Refused { reason } => {
                 self.then_step(&mut decision, &Step::RefuseApplication { reason: reason.clone() }, context)?;
             }
         }

@@ -5,9 +5,9 @@
 //! and a result is sent to another centre after it arrives. They block only a case that is accepted and not
 //! yet with the authority.
 
-use super::{AskBody, Case, ExchangeState, State, decide::known};
+use super::{Case, ExchangeState, RequestBody, State, decide::known};
 use crate::{
-    catalogue::{Ask, AskOrder, AskRequest, Catalogue, Text, Wait, process::REQUESTS_MAX},
+    catalogue::{Catalogue, GroupSpec, RequestSpec, SendOrder, Text, Wait, process::REQUESTS_MAX},
     entity::{Context, Decision, Refusal},
     exchange::sha256,
     kinds::{DataKind, KindsModule},
@@ -17,21 +17,21 @@ use crate::{
 use serde::{Deserialize, Serialize};
 
 /// The code of all request groups made at the desk. No process can use it.
-pub const DESK_ASK: &str = "@desk";
+pub const DESK_GROUP: &str = "@desk";
 
 /// The data requests that an officer sends together.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KindsAsk {
+pub struct KindsRequest {
     /// The codes of the requested data kinds.
     pub kinds: Vec<String>,
     /// One body per data kind, as built by `DataKind::body`.
-    pub bodies: Vec<AskBody>,
-    pub order: AskOrder,
+    pub bodies: Vec<RequestBody>,
+    pub order: SendOrder,
 }
 
 impl Case {
     /// Returns the data kind with this code, if an officer may request it for this case.
-    pub fn askable<'a>(
+    pub fn requestable<'a>(
         &self,
         code: &str,
         catalogue: &'a Catalogue,
@@ -48,9 +48,9 @@ impl Case {
         })
     }
 
-    pub(super) fn ask_kinds(
+    pub(super) fn request_kinds(
         &self,
-        asked: &KindsAsk,
+        request: &KindsRequest,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
@@ -58,13 +58,13 @@ impl Case {
         if !state.takes_documents() {
             return Err(refuse(CASE_STEP_IMPOSSIBLE).with("state", state.name()).with("step", "ask"));
         }
-        if !(1..=REQUESTS_MAX).contains(&asked.kinds.len()) {
+        if !(1..=REQUESTS_MAX).contains(&request.kinds.len()) {
             return Err(refuse(FIELD_INVALID).with("requests", format!("1 to {REQUESTS_MAX} of them")));
         }
-        let kinds = asked.kinds.iter().map(|code| self.askable(code, context.catalogue));
+        let kinds = request.kinds.iter().map(|code| self.requestable(code, context.catalogue));
         let kinds = kinds.collect::<Result<Vec<_>, _>>()?;
         // Refuse duplicates, so that two tabs or two officers cannot, say, register one account twice.
-        for (code, body) in asked.kinds.iter().zip(&asked.bodies) {
+        for (code, body) in request.kinds.iter().zip(&request.bodies) {
             let hash = sha256(&body.body.0);
             let mut open = self.exchanges().filter(|one| !matches!(one.state, ExchangeState::Closed { .. }));
             let waited =
@@ -75,19 +75,19 @@ impl Case {
         }
         let requests = kinds
             .iter()
-            .map(|(module, kind)| AskRequest { channel: module.channel.clone(), kind: kind.code.clone() });
-        let ask = Ask {
-            code: DESK_ASK.to_owned(),
+            .map(|(module, kind)| RequestSpec { channel: module.channel.clone(), kind: kind.code.clone() });
+        let ask = GroupSpec {
+            code: DESK_GROUP.to_owned(),
             title: Text::default(),
             requests: requests.collect(),
             wait: Wait::All,
-            order: asked.order,
+            order: request.order,
             blocking: matches!(state, State::Accepted | State::Interagency)
                 && kinds.iter().any(|(_, kind)| kind.blocking),
             mandatory: false,
             expires_ms: None,
         };
         let spans: Vec<_> = kinds.iter().map(|(_, kind)| kind.expires_ms).collect();
-        Ok(self.with_report(self.make_ask(&ask, &asked.bodies, &spans, context)?, context))
+        Ok(self.with_report(self.create_group(&ask, &request.bodies, &spans, context)?, context))
     }
 }

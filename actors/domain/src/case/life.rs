@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 /// A case's life cycle state, with the data specific to that state.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub enum Life {
+pub enum Lifecycle {
     /// The case does not exist yet. This is the state before the first event.
     #[default]
     Unopened,
@@ -191,7 +191,7 @@ impl State {
     }
 }
 
-impl Life {
+impl Lifecycle {
     pub const fn state(&self) -> State {
         match self {
             Self::Unopened => State::Unopened,
@@ -358,7 +358,7 @@ impl Step {
     pub const fn level(&self) -> u32 {
         match self {
             Self::AcceptFor(_) | Self::Recount { .. } => level::CALENDARS,
-            Self::RefuseApplication { .. } => level::PAPERS,
+            Self::RefuseApplication { .. } => level::DOCUMENTS,
             _ => level::BASE,
         }
     }

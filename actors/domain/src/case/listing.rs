@@ -22,7 +22,7 @@ impl Case {
 
     /// Extends a decision to give an older case the index rows and case number that the cluster's feature
     /// level now allows.
-    pub(super) fn up_to_date(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
+    pub(super) fn with_upgrade(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
         if !self.listed && level::allows(context.level, level::NUMBERS) {
             let opener = self.root.opened.as_ref().filter(|opened| opened.by.kind == "operator");
             let own = opener.map(|opened| Arc::new(Assignment::own(&opened.by.id, opened.at_ms)));
@@ -33,7 +33,7 @@ impl Case {
     }
 
     /// Returns the case's keys in the name or telephone index, in index order.
-    pub fn places_in(&self, table: Table) -> BTreeSet<Vec<u8>> {
+    pub fn keys_in(&self, table: Table) -> BTreeSet<Vec<u8>> {
         let parts = (1..).zip(&self.applicants).map(|(number, _)| part_name("applicant", number));
         let rows = parts.flat_map(|part| self.part_rows(&part));
         rows.filter(|row| row.table == table).map(|row| row.key).collect()

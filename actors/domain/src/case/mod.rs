@@ -12,7 +12,7 @@
 //!   delivery.
 //! - [`prints`]: printed forms. [`notices`]: notices to the applicant.
 //! - [`scans`]: the files of documents. [`signatures`]: electronic signatures.
-//! - `retell`: replay of offline actions. `footing`: their preconditions. `replay_checks`: their validation.
+//! - `replay`: replay of offline actions. `precondition`: their preconditions. `replay_checks`: their validation.
 //!
 //! Invariants:
 //!
@@ -55,22 +55,26 @@ mod timers;
 pub mod types;
 
 pub(crate) use decide::stamp;
-pub use exchanges::{AskBody, Asking, AskingState, CaseLetter, Dealt, Exchange, ExchangeState, LETTERS_MAX};
-pub use life::{Life, Outcome, State, Step, StepKind, Suspension};
+pub use exchanges::{
+    CaseInbound, Exchange, ExchangeState, ExchangeUpdate, GroupState, INBOUND_MAX, RequestBody, RequestGroup,
+};
+pub use life::{Lifecycle, Outcome, State, Step, StepKind, Suspension};
 pub use types::{
     APPLICANT_KEYS_MAX, APPLICANTS_MAX, Advanced, Assignment, Command, Corrected, Correction, DOCUMENTS_MAX,
-    Details, Document, DocumentForm, DueDates, Event, INTERAGENCY_MAX, InteragencyRequest, LinkAnswer, Mark,
-    Marks, Opened, Opening, Part, Reply, Root, STEPS_MAX, Stamp, StepRecord, Stepped, TicketLink,
+    Details, Document, DocumentForm, DueDates, Event, INTERAGENCY_MAX, InteragencyRequest, LinkAnswer,
+    Marker, Markers, Opened, Opening, Part, Reply, Root, STEPS_MAX, Stamp, StepRecord, Stepped, TicketLink,
 };
 
 use crate::{
     access,
     catalogue::Deadline,
-    entity::{Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row},
+    entity::{
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
+    },
     level,
     message::Message,
     number::CaseNumber,
-    office_sync::{Footing, Retelling, Told},
+    office_sync::{Precondition, Replay, SyncedEntry},
     people::{Applicant, applicant_key},
     rows::{self, ApplicantKey},
 };
@@ -94,10 +98,10 @@ pub struct Case {
     /// True once the case has its name, telephone and officer index rows; see `listing`.
     listed: bool,
     /// The request groups, exchanges and inbound messages, if there are any yet.
-    dealings: Option<Box<exchanges::Dealings>>,
+    traffic: Option<Box<exchanges::Traffic>>,
     prints: Numbered<prints::Print>,
     /// The notice state. `None` until the applicant has chosen where to be notified.
-    told: Option<Box<notices::Told>>,
+    told: Option<Box<notices::NoticeState>>,
     scans: Numbered<scans::Scan>,
     signed: Numbered<signatures::Signed>,
 }
@@ -131,18 +135,18 @@ impl Case {
     }
 
     /// Returns the request groups sent to channels, ordered by number.
-    pub fn askings(&self) -> impl Iterator<Item = &Asking> {
-        self.dealings.iter().flat_map(|dealings| &dealings.askings).map(|(_, asking)| asking.as_ref())
+    pub fn request_groups(&self) -> impl Iterator<Item = &RequestGroup> {
+        self.traffic.iter().flat_map(|traffic| &traffic.groups).map(|(_, asking)| asking.as_ref())
     }
 
     /// Returns the exchanges of the interagency requests that channels answer, ordered by request number.
     pub fn exchanges(&self) -> impl Iterator<Item = &Exchange> {
-        self.dealings.iter().flat_map(|dealings| &dealings.exchanges).map(|(_, exchange)| exchange.as_ref())
+        self.traffic.iter().flat_map(|traffic| &traffic.exchanges).map(|(_, exchange)| exchange.as_ref())
     }
 
     /// Returns the inbound messages, ordered by number.
-    pub fn letters(&self) -> impl Iterator<Item = &CaseLetter> {
-        self.dealings.iter().flat_map(|dealings| &dealings.letters).map(|(_, letter)| letter.as_ref())
+    pub fn inbound_messages(&self) -> impl Iterator<Item = &CaseInbound> {
+        self.traffic.iter().flat_map(|traffic| &traffic.inbound).map(|(_, letter)| letter.as_ref())
     }
 
     /// Returns the steps in the order in which they were taken.
@@ -161,7 +165,7 @@ impl Case {
         *self.root = Root {
             office: office.clone(),
             service: service.clone(),
-            life: Life::Draft,
+            life: Lifecycle::Draft,
             opened: Some(opened.stamp.clone()),
             changed_ms: meta.time_ms,
             applicant_keys: applicant_keys(applicants),
@@ -187,19 +191,19 @@ impl Case {
         }
     }
 
-    fn deal(&mut self, dealt: &Dealt) {
-        let dealings = self.dealings.get_or_insert_default();
-        dealt.asking.iter().for_each(|asking| dealings.put_asking(asking));
-        dealt.exchanges.iter().for_each(|exchange| dealings.put_exchange(exchange));
-        for request in &dealt.requests {
+    fn apply_exchange(&mut self, update: &ExchangeUpdate) {
+        let traffic = self.traffic.get_or_insert_default();
+        update.asking.iter().for_each(|asking| traffic.put_group(asking));
+        update.exchanges.iter().for_each(|exchange| traffic.put_exchange(exchange));
+        for request in &update.requests {
             self.root.requests_last = self.root.requests_last.max(request.number);
             put(&mut self.requests, request.number, Arc::clone(request));
         }
-        for record in &dealt.records {
+        for record in &update.records {
             self.root.steps_last = record.number;
             put(&mut self.steps, record.number, Arc::clone(record));
         }
-        if let Some(life) = &dealt.life {
+        if let Some(life) = &update.life {
             self.root.life = life.clone();
         }
         self.count_open();
@@ -213,34 +217,34 @@ impl Case {
 
 impl Root {
     /// Returns the case number once the case is accepted. Before that, no receipt shows it.
-    pub fn shown_number(&self) -> Option<CaseNumber> {
+    pub fn public_number(&self) -> Option<CaseNumber> {
         self.number.filter(|_| self.due.is_some())
     }
 
     /// Returns the last day of the term, flagged if the calendar is provisional. Returns `None` before
     /// acceptance and during a suspension.
     pub fn deadline(&self) -> Option<&Deadline> {
-        let rests = matches!(self.life, Life::Suspended(_));
-        self.due.as_ref().filter(|_| !rests).map(|due| &due.deadlines.ready)
+        let suspended = matches!(self.life, Lifecycle::Suspended(_));
+        self.due.as_ref().filter(|_| !suspended).map(|due| &due.deadlines.ready)
     }
 }
 
-impl Marks {
-    pub const fn get(&self, mark: Mark) -> Option<i64> {
+impl Markers {
+    pub const fn get(&self, mark: Marker) -> Option<i64> {
         match mark {
-            Mark::DeadlineNear => self.deadline_near_ms,
-            Mark::DeadlinePassed => self.deadline_passed_ms,
-            Mark::SuspensionOver => self.suspension_over_ms,
-            Mark::StorageOver => self.storage_over_ms,
+            Marker::DeadlineNear => self.deadline_near_ms,
+            Marker::DeadlinePassed => self.deadline_passed_ms,
+            Marker::SuspensionOver => self.suspension_over_ms,
+            Marker::StorageOver => self.storage_over_ms,
         }
     }
 
-    pub fn get_mut(&mut self, mark: Mark) -> &mut Option<i64> {
+    pub fn get_mut(&mut self, mark: Marker) -> &mut Option<i64> {
         match mark {
-            Mark::DeadlineNear => &mut self.deadline_near_ms,
-            Mark::DeadlinePassed => &mut self.deadline_passed_ms,
-            Mark::SuspensionOver => &mut self.suspension_over_ms,
-            Mark::StorageOver => &mut self.storage_over_ms,
+            Marker::DeadlineNear => &mut self.deadline_near_ms,
+            Marker::DeadlinePassed => &mut self.deadline_passed_ms,
+            Marker::SuspensionOver => &mut self.suspension_over_ms,
+            Marker::StorageOver => &mut self.storage_over_ms,
         }
     }
 }
@@ -301,7 +305,7 @@ impl Entity for Case {
             officer: None,
             handover: None,
             listed: false,
-            dealings: None,
+            traffic: None,
             prints: Vec::new(),
             told: None,
             scans: Vec::new(),
@@ -323,26 +327,26 @@ impl Entity for Case {
             Command::RemoveDocument { document } => self.decide_remove_document(*document),
             Command::Advance { step } => {
                 let done = self.with_release(self.decide_step(step, context)?);
-                Ok(self.with_report(self.up_to_date(done, context), context))
+                Ok(self.with_report(self.with_upgrade(done, context), context))
             }
             Command::TakeOver => self.take_over(context),
             Command::Correspond { step, way } => {
                 Ok(self.with_report(self.correspond(step, way, context)?, context))
             }
-            Command::Ask { code, bodies } => self.plain_ask(code, bodies, context),
-            Command::AskKinds(asked) => self.ask_kinds(asked, context),
+            Command::Ask { code, bodies } => self.plain_request(code, bodies, context),
+            Command::AskKinds(asked) => self.request_kinds(asked, context),
             Command::SendSet(dispatch) => self.send_set(dispatch, context),
             Command::Review(verdict) => self.decide_review(verdict, context),
             Command::GiveUpAsk { asking } => self.decide_give_up(*asking, context),
-            Command::BringUpToDate => Ok(self.up_to_date(decide::done(Vec::new(), Reply::None), context)),
+            Command::BringUpToDate => Ok(self.with_upgrade(decide::done(Vec::new(), Reply::None), context)),
             Command::CorrectApplicants { applicants, reason } => self.correct(applicants, reason, context),
             Command::Recount => self.recount(context),
             Command::RecordPrint { sheet, once } => self.record_print(sheet, *once, context),
             Command::AttachSigned { print, scan } => self.attach_signed(*print, scan),
             Command::Scan(change) => self.change_scan(change, context),
             Command::SignStatement(signing) => self.sign_statement(signing, context),
-            Command::AskSigned(asked) => self.ask_signed(asked, context),
-            Command::NoteCheck(found) => self.note_check(found),
+            Command::AskSigned(asked) => self.request_signed(asked, context),
+            Command::NoteCheck(found) => self.record_check(found),
         };
         decided.map(|decision| self.with_notices(decision, context))
     }
@@ -353,7 +357,7 @@ impl Entity for Case {
         message: &Message,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        if let Some(decision) = self.take_word(source, message, context.now_ms) {
+        if let Some(decision) = self.take_notice_message(source, message, context.now_ms) {
             return Ok(decision);
         }
         let taken = match source.kind {
@@ -389,20 +393,20 @@ impl Entity for Case {
                 }
             }
             Event::OfficerSet(assignment) => self.officer = Some(Arc::clone(assignment)),
-            Event::Asked(dealt) | Event::Exchanged(dealt) => self.deal(dealt),
-            Event::LetterTaken(letter) => self.dealings.get_or_insert_default().put_letter(letter),
-            Event::BodiesForgotten { exchanges, letters } => {
-                let dealings = self.dealings.get_or_insert_default();
-                exchanges.iter().for_each(|exchange| dealings.put_exchange(exchange));
-                letters.iter().for_each(|letter| dealings.put_letter(letter));
+            Event::Asked(update) | Event::Exchanged(update) => self.apply_exchange(update),
+            Event::LetterTaken(letter) => self.traffic.get_or_insert_default().put_inbound(letter),
+            Event::BodiesForgotten { exchanges, letters: inbound_messages } => {
+                let traffic = self.traffic.get_or_insert_default();
+                exchanges.iter().for_each(|exchange| traffic.put_exchange(exchange));
+                inbound_messages.iter().for_each(|letter| traffic.put_inbound(letter));
             }
             Event::NumberGiven(number) => self.root.number = Some(*number),
             Event::Listed { officer, .. } => {
                 self.listed = true;
                 self.officer.clone_from(officer);
             }
-            Event::ApplicantsCorrected(corrected) => self.put_right(corrected),
-            Event::Handover(event) => self.note_handover(event),
+            Event::ApplicantsCorrected(corrected) => self.apply_correction(corrected),
+            Event::Handover(event) => self.apply_handover(event),
             Event::TimersSet => {}
             Event::Printed(print) => self.put_print(print),
             Event::NoticesChosen(choice) => self.put_choice(choice),
@@ -442,7 +446,7 @@ impl Entity for Case {
             | Event::TicketAnswered { .. }
             | Event::NumberGiven(_)
             | Event::TimersSet => Vec::new(),
-            Event::Asked(dealt) | Event::Exchanged(dealt) => dealt.touched(),
+            Event::Asked(update) | Event::Exchanged(update) => update.touched(),
             Event::NoticesChosen(_) => vec![part_name("choice", 1)],
             Event::Noticed(noticed) => noticed.touched(),
             Event::LetterTaken(letter) => vec![part_name("letter", letter.number)],
@@ -450,9 +454,11 @@ impl Entity for Case {
             Event::ApplicantsCorrected(corrected) => {
                 corrected.applicants.iter().map(|one| part_name("applicant", one.number)).collect()
             }
-            Event::BodiesForgotten { exchanges, letters } => {
+            Event::BodiesForgotten { exchanges, letters: inbound_messages } => {
                 let exchanges = exchanges.iter().map(|exchange| part_name("exchange", exchange.number));
-                exchanges.chain(letters.iter().map(|letter| part_name("letter", letter.number))).collect()
+                exchanges
+                    .chain(inbound_messages.iter().map(|letter| part_name("letter", letter.number)))
+                    .collect()
             }
         }
     }
@@ -460,13 +466,13 @@ impl Entity for Case {
     fn level(event: &Event) -> u32 {
         match event {
             Event::NumberGiven(_) | Event::Listed { .. } | Event::ApplicantsCorrected(_) => level::NUMBERS,
-            Event::Handover(_) => level::PAPERS,
-            Event::Printed(_) => level::PAPERS,
-            Event::NoticesChosen(_) | Event::Noticed(_) => level::PAPERS,
+            Event::Handover(_) => level::DOCUMENTS,
+            Event::Printed(_) => level::DOCUMENTS,
+            Event::NoticesChosen(_) | Event::Noticed(_) => level::DOCUMENTS,
             Event::TimersSet => level::CALENDARS,
             Event::Signed(_) | Event::SignatureChecked(_) => level::STATE,
             Event::Scanned { scan, .. } if scan.has_checks() => level::STATE,
-            Event::Scanned { .. } | Event::ScanRemoved { .. } => level::PAPERS,
+            Event::Scanned { .. } | Event::ScanRemoved { .. } => level::DOCUMENTS,
             Event::Stepped(stepped) => stepped.record.step.level(),
             _ => level::BASE,
         }
@@ -486,7 +492,7 @@ impl Entity for Case {
                 self.applicants.get(index).cloned().map(Part::Applicant)
             }
             "handover" if number == 1 => self.handover.clone().map(Part::Handover),
-            "choice" | "notice" => self.told_part(kind, number),
+            "choice" | "notice" => self.notice_part(kind, number),
             "request" => get(&self.requests, number).cloned().map(Part::Request),
             "print" => get(&self.prints, number).cloned().map(Part::Print),
             "scan" => get(&self.scans, number).cloned().map(Part::Scan),
@@ -494,7 +500,7 @@ impl Entity for Case {
             "step" => get(&self.steps, number).cloned().map(Part::Step),
             "officer" if number == 1 && self.listed => Some(Part::Listed(self.officer.clone())),
             "officer" if number == 1 => self.officer.clone().map(Part::Officer),
-            kind => self.dealings.as_ref().and_then(|dealings| dealings.part(kind, number)),
+            kind => self.traffic.as_ref().and_then(|traffic| traffic.part(kind, number)),
         }
     }
 
@@ -516,9 +522,9 @@ impl Entity for Case {
                 Part::Step(step) => put(&mut case.steps, step.number, step),
                 Part::Officer(assignment) => case.officer = Some(assignment),
                 Part::Listed(officer) => (case.officer, case.listed) = (officer, true),
-                Part::Asking(asking) => case.dealings.get_or_insert_default().put_asking(&asking),
-                Part::Exchange(exchange) => case.dealings.get_or_insert_default().put_exchange(&exchange),
-                Part::Letter(letter) => case.dealings.get_or_insert_default().put_letter(&letter),
+                Part::Asking(asking) => case.traffic.get_or_insert_default().put_group(&asking),
+                Part::Exchange(exchange) => case.traffic.get_or_insert_default().put_exchange(&exchange),
+                Part::Letter(letter) => case.traffic.get_or_insert_default().put_inbound(&letter),
             }
         }
         case
@@ -537,16 +543,16 @@ impl Entity for Case {
         if let (true, Some(due)) = (self.state().term_runs(), &root.due) {
             found.push(rows::case_by_deadline(due.deadlines.ready.date, &root.office));
         }
-        found.extend(root.shown_number().map(rows::case_by_number));
+        found.extend(root.public_number().map(rows::case_by_number));
         found
     }
 
     /// The case stores each outbound body under its request's number until the retention period ends (R-I2).
-    fn kept<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<Kept<'a>> {
-        let mut kept = Vec::new();
+    fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {
+        let mut body_writes = Vec::new();
         for event in events {
             match (event, input) {
-                (Event::Asked(dealt), Input::Command(command)) => {
+                (Event::Asked(update), Input::Command(command)) => {
                     let bodies = match command {
                         Command::Ask { bodies, .. } => bodies,
                         Command::SendSet(dispatch) => &dispatch.bodies,
@@ -554,27 +560,27 @@ impl Entity for Case {
                         Command::AskKinds(asked) => &asked.bodies,
                         _ => continue,
                     };
-                    let numbers = dealt.exchanges.iter().map(|exchange| exchange.body.number);
+                    let numbers = update.exchanges.iter().map(|exchange| exchange.body.number);
                     let bodies = bodies.iter().map(|body| Some(body.body.0.as_slice()));
-                    kept.extend(numbers.zip(bodies).map(|(number, body)| Kept { number, body }));
+                    body_writes.extend(numbers.zip(bodies).map(|(number, body)| BodyWrite { number, body }));
                 }
-                (Event::Noticed(noticed), _) => kept.extend(noticed.kept()),
+                (Event::Noticed(noticed), _) => body_writes.extend(noticed.body_writes()),
                 (Event::BodiesForgotten { exchanges, .. }, _) => {
                     let numbers = exchanges.iter().map(|exchange| exchange.body.number);
-                    kept.extend(numbers.map(|number| Kept { number, body: None }));
+                    body_writes.extend(numbers.map(|number| BodyWrite { number, body: None }));
                 }
                 _ => {}
             }
         }
-        kept
+        body_writes
     }
 
-    fn footing(&self, command: Option<&Command>) -> Footing {
-        self.rests_on(command)
+    fn precondition(&self, command: Option<&Command>) -> Precondition {
+        self.precondition_of(command)
     }
 
-    fn retell(&self, told: &Told<'_>, context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
-        self.take_told(told, context)
+    fn replay(&self, told: &SyncedEntry<'_>, context: &Context<'_>) -> Result<Replay<Self>, Refusal> {
+        self.replay_entry(told, context)
     }
 
     fn no_reply() -> Reply {

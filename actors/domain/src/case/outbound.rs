@@ -6,16 +6,17 @@
 //! received must be retained (R-I2).
 
 use super::{
-    AskBody, Asking, AskingState, Case, CaseLetter, Dealt, Event, Exchange, ExchangeState, INTERAGENCY_MAX,
-    InteragencyRequest, LETTERS_MAX, Life, Reply, STEPS_MAX, State, Step, StepRecord, check,
+    Case, CaseInbound, Event, Exchange, ExchangeState, ExchangeUpdate, GroupState, INBOUND_MAX,
+    INTERAGENCY_MAX, InteragencyRequest, Lifecycle, Reply, RequestBody, RequestGroup, STEPS_MAX, State, Step,
+    StepRecord, check,
     decide::{done, known, stamp},
     get,
 };
 use crate::{
-    catalogue::{Ask, AskOrder, Wait},
+    catalogue::{GroupSpec, SendOrder, Wait},
     channel::{CALL_BYTES_MAX, by_holder},
     entity::{Context, Decision, EntityRef, Kind, Principal, Refusal, Send, TimerChange},
-    exchange::{self, BODY_BYTES_MAX, BodyRef, ChannelAnswer, ChannelRequest, Letter, Outcome},
+    exchange::{self, BODY_BYTES_MAX, BodyRef, ChannelAnswer, ChannelRequest, InboundMessage, Outcome},
     file,
     message::Message,
     refusal::{
@@ -31,34 +32,34 @@ use std::sync::Arc;
 pub(super) const BODIES_TIMER: &str = "bodies-over";
 /// The number of exchanges whose bodies one sweep deletes. Each may refer to about twenty bodies.
 const SWEEP_EXCHANGES: usize = 8;
-const SWEEP_LETTERS: usize = 16;
+const SWEEP_INBOUND: usize = 16;
 /// The delay before the next sweep if one leaves bodies undeleted.
 const SWEEP_PAUSE_MS: i64 = 1_000;
 
 /// Builds an update to a case's requests. Lookups see the pending changes first, then the case.
-struct Deal<'a> {
+struct UpdateBuilder<'a> {
     case: &'a Case,
     now_ms: i64,
-    dealt: Dealt,
+    dealt: ExchangeUpdate,
     sends: Vec<Send>,
 }
 
 impl Case {
-    fn asking_list(&self) -> &[(u32, Arc<Asking>)] {
-        self.dealings.as_ref().map_or(&[], |dealings| dealings.askings.as_slice())
+    fn group_list(&self) -> &[(u32, Arc<RequestGroup>)] {
+        self.traffic.as_ref().map_or(&[], |dealings| dealings.groups.as_slice())
     }
 
     pub(super) fn exchange_list(&self) -> &[(u32, Arc<Exchange>)] {
-        self.dealings.as_ref().map_or(&[], |dealings| dealings.exchanges.as_slice())
+        self.traffic.as_ref().map_or(&[], |dealings| dealings.exchanges.as_slice())
     }
 
     /// Returns the exchange of a request, or `None` for a manual request, which a person makes and answers.
     pub(super) fn exchange_of(&self, number: u32) -> Option<&Arc<Exchange>> {
-        self.dealings.as_ref().and_then(|dealings| get(&dealings.exchanges, number))
+        self.traffic.as_ref().and_then(|dealings| get(&dealings.exchanges, number))
     }
 
-    fn letter_list(&self) -> &[(u32, Arc<CaseLetter>)] {
-        self.dealings.as_ref().map_or(&[], |dealings| dealings.letters.as_slice())
+    fn inbound_list(&self) -> &[(u32, Arc<CaseInbound>)] {
+        self.traffic.as_ref().map_or(&[], |dealings| dealings.inbound.as_slice())
     }
 
     fn this(&self) -> EntityRef {
@@ -88,23 +89,23 @@ impl Case {
         code: Option<&str>,
         context: &Context<'_>,
     ) -> Result<(), Refusal> {
-        let asks = context.catalogue.asks_of(&self.root.service);
+        let asks = context.catalogue.request_groups_of(&self.root.service);
         for ask in asks.filter(|ask| ask.mandatory && Some(ask.code.as_str()) != code) {
-            let last = self.asking_list().iter().rev().find(|(_, asking)| asking.code == ask.code);
+            let last = self.group_list().iter().rev().find(|(_, asking)| asking.code == ask.code);
             let state = last.map(|(_, asking)| asking.state);
-            if !matches!(state, Some(AskingState::Satisfied { .. })) {
+            if !matches!(state, Some(GroupState::Satisfied { .. })) {
                 return Err(refuse(ASK_UNSATISFIED)
                     .with("ask", ask.code.clone())
-                    .with("state", state.map_or("not asked", AskingState::name)));
+                    .with("state", state.map_or("not asked", GroupState::name)));
             }
         }
         Ok(())
     }
 
-    pub(super) fn decide_ask(
+    pub(super) fn decide_request_group(
         &self,
         code: &str,
-        bodies: &[AskBody],
+        bodies: &[RequestBody],
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
@@ -112,36 +113,36 @@ impl Case {
         if !matches!(state, State::Accepted | State::Interagency) {
             return Err(refuse(CASE_STEP_IMPOSSIBLE).with("state", state.name()).with("step", "ask"));
         }
-        let mut asks = context.catalogue.asks_of(&self.root.service);
+        let mut asks = context.catalogue.request_groups_of(&self.root.service);
         let ask = asks.find(|ask| ask.code == code).ok_or_else(|| {
-            let known: Vec<_> =
-                context.catalogue.asks_of(&self.root.service).map(|ask| ask.code.as_str()).collect();
+            let known: Vec<_> = context
+                .catalogue
+                .request_groups_of(&self.root.service)
+                .map(|ask| ask.code.as_str())
+                .collect();
             refuse(ASK_UNKNOWN).with("ask", code).with("known", known.join(", "))
         })?;
-        if self
-            .asking_list()
-            .iter()
-            .any(|(_, asking)| asking.code == code && asking.state == AskingState::Open)
+        if self.group_list().iter().any(|(_, asking)| asking.code == code && asking.state == GroupState::Open)
         {
             return Err(refuse(ASK_OPEN).with("ask", code));
         }
-        self.make_ask(ask, bodies, &[], context)
+        self.create_group(ask, bodies, &[], context)
     }
 
     /// Creates a request group and sends the requests that are due. `spans` optionally overrides the group's
     /// expiry for each request.
-    pub(super) fn make_ask(
+    pub(super) fn create_group(
         &self,
-        ask: &Ask,
-        bodies: &[AskBody],
+        ask: &GroupSpec,
+        bodies: &[RequestBody],
         spans: &[Option<i64>],
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let state = self.state();
         self.expect_bodies(ask, bodies)?;
-        let mut deal = Deal::of(self, context);
-        let number = self.asking_list().last().map_or(0, |(number, _)| *number) + 1;
-        let mut asking = Asking {
+        let mut builder = UpdateBuilder::of(self, context);
+        let number = self.group_list().last().map_or(0, |(number, _)| *number) + 1;
+        let mut asking = RequestGroup {
             number,
             code: ask.code.clone(),
             wait: ask.wait,
@@ -149,7 +150,7 @@ impl Case {
             blocking: ask.blocking,
             requests: Vec::with_capacity(bodies.len()),
             asked_ms: context.now_ms,
-            state: AskingState::Open,
+            state: GroupState::Open,
         };
         let to = if ask.blocking { State::Interagency } else { state };
         for (n, (request, given)) in (1..).zip(ask.requests.iter().zip(bodies)) {
@@ -157,7 +158,7 @@ impl Case {
             asking.requests.push(number);
             let exchange = Exchange {
                 number,
-                id: exchange::within(&self.id, number),
+                id: exchange::child_id(&self.id, number),
                 asking: asking.number,
                 channel: request.channel.clone(),
                 kind: request.kind.clone(),
@@ -172,37 +173,37 @@ impl Case {
                 forgotten: false,
                 files: Vec::new(),
             };
-            deal.dealt.requests.push(Arc::new(InteragencyRequest {
+            builder.dealt.requests.push(Arc::new(InteragencyRequest {
                 number,
                 authority: request.channel.clone(),
                 subject: given.subject.clone(),
                 sent_ms: context.now_ms,
                 answered_ms: None,
                 answer: String::new(),
-                ways: super::correspondence::Ways::default(),
+                ways: super::correspondence::Correspondences::default(),
             }));
             let step = Step::RequestInteragency {
                 authority: request.channel.clone(),
                 subject: given.subject.clone(),
             };
             let from = if n == 1 { state } else { to };
-            deal.record(step, from, to, stamp(&self.root.office, context));
-            if ask.order == AskOrder::Parallel || n == 1 {
-                deal.send(exchange, &given.subject);
+            builder.record(step, from, to, stamp(&self.root.office, context));
+            if ask.order == SendOrder::Parallel || n == 1 {
+                builder.send(exchange, &given.subject);
             } else {
-                deal.dealt.exchanges.push(Arc::new(exchange));
+                builder.dealt.exchanges.push(Arc::new(exchange));
             }
         }
-        deal.dealt.asking = Some(Arc::new(asking));
-        deal.dealt.life = ask.blocking.then_some(Life::Interagency);
-        let Deal { dealt, sends, .. } = deal;
+        builder.dealt.asking = Some(Arc::new(asking));
+        builder.dealt.life = ask.blocking.then_some(Lifecycle::Interagency);
+        let UpdateBuilder { dealt, sends, .. } = builder;
         let mut decision =
             done(vec![Event::Asked(Box::new(dealt))], Reply::Asked { asking: number, state: to });
         decision.sends = sends;
         Ok(decision)
     }
 
-    fn expect_bodies(&self, ask: &Ask, bodies: &[AskBody]) -> Result<(), Refusal> {
+    fn expect_bodies(&self, ask: &GroupSpec, bodies: &[RequestBody]) -> Result<(), Refusal> {
         if bodies.len() != ask.requests.len() {
             return Err(refuse(FIELD_INVALID).with("requests", format!("{} of them", ask.requests.len())));
         }
@@ -235,18 +236,18 @@ impl Case {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
-        let found = self.asking_list().iter().find(|(own, _)| *own == number);
+        let found = self.group_list().iter().find(|(own, _)| *own == number);
         let asking = found
             .map(|(_, asking)| asking)
-            .filter(|asking| asking.state == AskingState::Open)
+            .filter(|asking| asking.state == GroupState::Open)
             .ok_or_else(|| refuse(REQUEST_UNKNOWN).with("asking", number.to_string()))?;
-        let mut deal = Deal::of(self, context);
-        deal.cancel(asking);
-        let state = AskingState::Failed { at_ms: context.now_ms };
-        deal.dealt.asking = Some(Arc::new(Asking { state, ..asking.as_ref().clone() }));
-        deal.resume();
-        let to = deal.dealt.life.as_ref().map_or(self.state(), Life::state);
-        Ok(deal.finish(Reply::Asked { asking: number, state: to }))
+        let mut builder = UpdateBuilder::of(self, context);
+        builder.cancel(asking);
+        let state = GroupState::Failed { at_ms: context.now_ms };
+        builder.dealt.asking = Some(Arc::new(RequestGroup { state, ..asking.as_ref().clone() }));
+        builder.resume();
+        let to = builder.dealt.life.as_ref().map_or(self.state(), Lifecycle::state);
+        Ok(builder.finish(Reply::Asked { asking: number, state: to }))
     }
 
     /// Decides a message from a channel.
@@ -269,12 +270,12 @@ impl Case {
             }
             Message::ChannelProgress { id, text } => {
                 let exchange = exchange(id).ok_or_else(unexpected)?;
-                let mut deal = Deal::of(self, context);
-                let told = Exchange { progress: text.clone(), ..exchange.as_ref().clone() };
-                deal.dealt.exchanges.push(Arc::new(told));
-                Ok(deal.finish(Reply::None))
+                let mut builder = UpdateBuilder::of(self, context);
+                let summary = Exchange { progress: text.clone(), ..exchange.as_ref().clone() };
+                builder.dealt.exchanges.push(Arc::new(summary));
+                Ok(builder.finish(Reply::None))
             }
-            Message::ChannelLetter(letter) => self.take_letter(source, letter, context),
+            Message::ChannelLetter(letter) => self.take_inbound(source, letter, context),
             Message::BodiesForgotten { .. } => Ok(done(Vec::new(), Reply::None)),
             Message::Refused { reason, of } => match of.as_ref() {
                 Message::ChannelRequest(request) => {
@@ -307,49 +308,49 @@ impl Case {
         answer: &ChannelAnswer,
         context: &Context<'_>,
     ) -> Decision<Self> {
-        let mut deal = Deal::of(self, context);
-        let brings = answer.body.is_some() || !answer.others.is_empty();
+        let mut builder = UpdateBuilder::of(self, context);
+        let has_bodies = answer.body.is_some() || !answer.others.is_empty();
         let state = ExchangeState::Closed { at_ms: context.now_ms, outcome: answer.outcome.clone() };
-        deal.dealt.exchanges.push(Arc::new(Exchange {
+        builder.dealt.exchanges.push(Arc::new(Exchange {
             state,
             answer: answer.body.clone(),
             others: answer.others.clone(),
-            forgotten: exchange.forgotten && !brings,
+            forgotten: exchange.forgotten && !has_bodies,
             files: answer.files.clone(),
             ..exchange.as_ref().clone()
         }));
-        deal.sends.extend(answer.files.iter().map(|id| file::held(*id, &self.root.office)));
-        if deal.answer_request(exchange.number, &told(answer)) {
+        builder.sends.extend(answer.files.iter().map(|id| file::held(*id, &self.root.office)));
+        if builder.answer_request(exchange.number, &summary(answer)) {
             let by = if answer.connector.is_empty() {
                 context.origin.principal.clone()
             } else {
                 Principal { kind: "connector".to_owned(), id: answer.connector.clone() }
             };
-            deal.judge(exchange.asking);
-            deal.resume();
-            let to = deal.dealt.life.as_ref().map_or(self.state(), Life::state);
-            let step = Step::InteragencyAnswered { request: exchange.number, answer: told(answer) };
+            builder.evaluate(exchange.asking);
+            builder.resume();
+            let to = builder.dealt.life.as_ref().map_or(self.state(), Lifecycle::state);
+            let step = Step::InteragencyAnswered { request: exchange.number, answer: summary(answer) };
             let mut stamp = stamp(&self.root.office, context);
             stamp.by = by;
-            deal.record(step, self.state(), to, stamp);
+            builder.record(step, self.state(), to, stamp);
         }
-        let mut decision = deal.finish(Reply::None);
-        decision.timers.extend(self.forget_later(context, brings));
+        let mut decision = builder.finish(Reply::None);
+        decision.timers.extend(self.forget_later(context, has_bodies));
         decision
     }
 
-    fn take_letter(
+    fn take_inbound(
         &self,
         source: &EntityRef,
-        letter: &Letter,
+        letter: &InboundMessage,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         known(self)?;
-        let number = self.letter_list().last().map_or(0, |(number, _)| *number) + 1;
-        if number > LETTERS_MAX {
-            return Err(refuse(CASE_LIMIT).with("letters", format!("at most {LETTERS_MAX}")));
+        let number = self.inbound_list().last().map_or(0, |(number, _)| *number) + 1;
+        if number > INBOUND_MAX {
+            return Err(refuse(CASE_LIMIT).with("letters", format!("at most {INBOUND_MAX}")));
         }
-        let taken = CaseLetter {
+        let taken = CaseInbound {
             number,
             channel: source.id.clone(),
             letter: letter.clone(),
@@ -370,7 +371,7 @@ impl Case {
         let sent = self.exchange_list().iter().map(|(_, exchange)| exchange);
         let sent = sent.filter(|exchange| matches!(exchange.state, ExchangeState::Sent { .. }));
         let sends = sent.map(|exchange| withdraw(exchange)).collect();
-        let kept = !self.exchange_list().is_empty() || !self.letter_list().is_empty();
+        let kept = !self.exchange_list().is_empty() || !self.inbound_list().is_empty();
         (sends, kept.then(|| self.forget_at(context.now_ms, context)))
     }
 
@@ -401,9 +402,9 @@ impl Case {
     /// delete what was received. The hashes remain.
     pub(super) fn forget_bodies(&self, context: &Context<'_>) -> Decision<Self> {
         let mut exchanges = self.exchange_list().iter().filter(|(_, exchange)| !exchange.forgotten);
-        let mut letters = self.letter_list().iter().filter(|(_, letter)| !letter.forgotten);
+        let mut letters = self.inbound_list().iter().filter(|(_, letter)| !letter.forgotten);
         let gone: Vec<_> = exchanges.by_ref().take(SWEEP_EXCHANGES).map(|(_, exchange)| exchange).collect();
-        let read: Vec<_> = letters.by_ref().take(SWEEP_LETTERS).map(|(_, letter)| letter).collect();
+        let read: Vec<_> = letters.by_ref().take(SWEEP_INBOUND).map(|(_, letter)| letter).collect();
         if gone.is_empty() && read.is_empty() {
             return done(Vec::new(), Reply::None);
         }
@@ -422,7 +423,7 @@ impl Case {
                 .collect(),
             letters: read
                 .iter()
-                .map(|letter| Arc::new(CaseLetter { forgotten: true, ..letter.as_ref().clone() }))
+                .map(|letter| Arc::new(CaseInbound { forgotten: true, ..letter.as_ref().clone() }))
                 .collect(),
         };
         let mut decision = done(vec![event], Reply::None);
@@ -446,7 +447,7 @@ impl State {
 }
 
 /// Formats the outcome of a request as human-readable text.
-fn told(answer: &ChannelAnswer) -> String {
+fn summary(answer: &ChannelAnswer) -> String {
     let text = match (&answer.outcome, answer.summary.as_str()) {
         (Outcome::Answered, "") => return answer.outcome.name().to_owned(),
         (Outcome::Answered, summary) => summary.to_owned(),
@@ -463,9 +464,9 @@ fn withdraw(exchange: &Exchange) -> Send {
     }
 }
 
-impl<'a> Deal<'a> {
+impl<'a> UpdateBuilder<'a> {
     fn of(case: &'a Case, context: &Context<'_>) -> Self {
-        Self { case, now_ms: context.now_ms, dealt: Dealt::default(), sends: Vec::new() }
+        Self { case, now_ms: context.now_ms, dealt: ExchangeUpdate::default(), sends: Vec::new() }
     }
 
     fn record(&mut self, step: Step, from: State, to: State, stamp: super::Stamp) {
@@ -518,9 +519,9 @@ impl<'a> Deal<'a> {
     }
 
     /// Evaluates a request group after an answer: either finishes the group or sends its next request.
-    fn judge(&mut self, number: u32) {
-        let found = self.case.asking_list().iter().find(|(own, _)| *own == number);
-        let Some(asking) = found.map(|(_, asking)| asking).filter(|asking| asking.state == AskingState::Open)
+    fn evaluate(&mut self, number: u32) {
+        let found = self.case.group_list().iter().find(|(own, _)| *own == number);
+        let Some(asking) = found.map(|(_, asking)| asking).filter(|asking| asking.state == GroupState::Open)
         else {
             return;
         };
@@ -537,17 +538,17 @@ impl<'a> Deal<'a> {
         let stops = self.case.state().is_over();
         let at_ms = self.now_ms;
         let over = match asking.wait {
-            Wait::Any if good > 0 => Some(AskingState::Satisfied { at_ms }),
-            Wait::All if bad == 0 && sent == 0 && planned.is_none() => Some(AskingState::Satisfied { at_ms }),
+            Wait::Any if good > 0 => Some(GroupState::Satisfied { at_ms }),
+            Wait::All if bad == 0 && sent == 0 && planned.is_none() => Some(GroupState::Satisfied { at_ms }),
             // Wait for the requests in flight, but do not send the planned ones.
-            Wait::All if bad > 0 && sent == 0 => Some(AskingState::Failed { at_ms }),
-            Wait::Any if sent == 0 && planned.is_none() => Some(AskingState::Failed { at_ms }),
-            Wait::All | Wait::Any if sent == 0 && stops => Some(AskingState::Failed { at_ms }),
+            Wait::All if bad > 0 && sent == 0 => Some(GroupState::Failed { at_ms }),
+            Wait::Any if sent == 0 && planned.is_none() => Some(GroupState::Failed { at_ms }),
+            Wait::All | Wait::Any if sent == 0 && stops => Some(GroupState::Failed { at_ms }),
             Wait::All | Wait::Any => None,
         };
         if let Some(state) = over {
             self.cancel(asking);
-            self.dealt.asking = Some(Arc::new(Asking { state, ..asking.as_ref().clone() }));
+            self.dealt.asking = Some(Arc::new(RequestGroup { state, ..asking.as_ref().clone() }));
         } else if sent == 0
             && let Some(next) = planned.and_then(|number| self.exchange(number)).cloned()
         {
@@ -558,7 +559,7 @@ impl<'a> Deal<'a> {
     }
 
     /// Withdraws the open requests of a group.
-    fn cancel(&mut self, asking: &Asking) {
+    fn cancel(&mut self, asking: &RequestGroup) {
         let open: Vec<_> =
             asking.requests.iter().filter_map(|number| self.exchange(*number)).cloned().collect();
         for exchange in open {
@@ -579,8 +580,8 @@ impl<'a> Deal<'a> {
         let open = self.case.requests.iter().filter(|(number, request)| {
             self.case.blocks(request) && self.request(*number).is_some_and(|now| now.answered_ms.is_none())
         });
-        if matches!(self.case.root.life, Life::Interagency) && open.count() == 0 {
-            self.dealt.life = Some(Life::Accepted);
+        if matches!(self.case.root.life, Lifecycle::Interagency) && open.count() == 0 {
+            self.dealt.life = Some(Lifecycle::Accepted);
         }
     }
 

@@ -8,11 +8,11 @@
 //! (`retell`).
 
 use super::{Case, Command, ExchangeState, Step, scans::Signature, signatures::Subject};
-use crate::office_sync::{Footing, replay::digest};
+use crate::office_sync::{Precondition, replay::digest};
 
 /// The kinds of item that commands refer to by number.
 #[derive(Clone, Copy)]
-enum Thing {
+enum ItemKind {
     Document,
     Print,
     Request,
@@ -22,26 +22,26 @@ enum Thing {
 
 /// A numbered item, with the creation time and content digest that identify it in both the office and the
 /// cluster.
-struct Known {
+struct Item {
     number: u32,
     made_ms: i64,
     content: [u8; 8],
 }
 
 /// Returns the kind and number of the item that a command refers to, if any.
-fn named(command: &mut Command) -> Option<(Thing, &mut u32)> {
+fn named(command: &mut Command) -> Option<(ItemKind, &mut u32)> {
     match command {
-        Command::RemoveDocument { document } => Some((Thing::Document, document)),
-        Command::Scan(change) => Some((Thing::Document, &mut change.document)),
-        Command::AttachSigned { print, .. } => Some((Thing::Print, print)),
-        Command::GiveUpAsk { asking } => Some((Thing::Asking, asking)),
+        Command::RemoveDocument { document } => Some((ItemKind::Document, document)),
+        Command::Scan(change) => Some((ItemKind::Document, &mut change.document)),
+        Command::AttachSigned { print, .. } => Some((ItemKind::Print, print)),
+        Command::GiveUpAsk { asking } => Some((ItemKind::Asking, asking)),
         Command::Advance { step: Step::InteragencyAnswered { request, .. } }
         | Command::Correspond { step: Step::InteragencyAnswered { request, .. }, .. } => {
-            Some((Thing::Request, request))
+            Some((ItemKind::Request, request))
         }
         Command::SignStatement(signing) => match &mut signing.subject {
-            Subject::Decision(step) => Some((Thing::Step, step)),
-            Subject::Request(request) => Some((Thing::Request, request)),
+            Subject::Decision(step) => Some((ItemKind::Step, step)),
+            Subject::Request(request) => Some((ItemKind::Request, request)),
             Subject::Scan(_) | Subject::Document(_) => None,
         },
         _ => None,
@@ -49,65 +49,65 @@ fn named(command: &mut Command) -> Option<(Thing, &mut u32)> {
 }
 
 impl Case {
-    pub(super) fn rests_on(&self, command: Option<&Command>) -> Footing {
-        let mut footing = Footing { digest: self.content(), ..Footing::default() };
+    pub(super) fn precondition_of(&self, command: Option<&Command>) -> Precondition {
+        let mut precondition = Precondition { digest: self.content(), ..Precondition::default() };
         let mut command = command.cloned();
-        if let Some((thing, number)) = command.as_mut().and_then(named) {
-            let all = self.known(thing);
+        if let Some((kind, number)) = command.as_mut().and_then(named) {
+            let all = self.items(kind);
             if let Some(own) = all.iter().find(|one| one.number == *number) {
                 let twins = all.iter().filter(|one| one.content == own.content && one.number < own.number);
-                (footing.named_ms, footing.named) = (own.made_ms, own.content);
-                footing.twins_before = u32::try_from(twins.count()).unwrap_or(u32::MAX);
+                (precondition.named_ms, precondition.named) = (own.made_ms, own.content);
+                precondition.twins_before = u32::try_from(twins.count()).unwrap_or(u32::MAX);
             }
         }
-        footing
+        precondition
     }
 
     /// Rewrites an offline command to use the cluster's number for the item it refers to. Returns `None` if
     /// the case has no such item.
-    pub(super) fn renumbered(&self, command: &Command, footing: &Footing) -> Option<Command> {
+    pub(super) fn renumbered(&self, command: &Command, precondition: &Precondition) -> Option<Command> {
         let mut command = command.clone();
-        if let Some((thing, number)) = named(&mut command) {
-            let mut alike = self.known(thing);
-            alike.retain(|one| one.content == footing.named);
-            let mut then = alike.iter().filter(|one| one.made_ms == footing.named_ms);
+        if let Some((kind, number)) = named(&mut command) {
+            let mut alike = self.items(kind);
+            alike.retain(|one| one.content == precondition.named);
+            let mut then = alike.iter().filter(|one| one.made_ms == precondition.named_ms);
             // A request in flight when the link failed has a different time here, and two items may share a
             // millisecond. Fall back to the position among identical items.
             *number = match (then.next(), then.next()) {
                 (Some(only), None) => only.number,
-                _ => alike.get(footing.twins_before as usize)?.number,
+                _ => alike.get(precondition.twins_before as usize)?.number,
             };
         }
         Some(command)
     }
 
-    fn known(&self, thing: Thing) -> Vec<Known> {
-        let known = |number, made_ms, content| Known { number, made_ms, content };
-        match thing {
-            Thing::Document => Vec::from_iter(self.documents().map(|one| {
+    fn items(&self, kind: ItemKind) -> Vec<Item> {
+        let items = |number, made_ms, content| Item { number, made_ms, content };
+        match kind {
+            ItemKind::Document => Vec::from_iter(self.documents().map(|one| {
                 let content = (&one.kind, one.form, one.sheets, &one.reference, &one.note, &one.added_by);
-                known(one.number, one.added_ms, digest(&content))
+                items(one.number, one.added_ms, digest(&content))
             })),
-            Thing::Print => Vec::from_iter(
-                self.prints().map(|one| known(one.number, one.stamp.at_ms, digest(&one.sheet.file.id))),
+            ItemKind::Print => Vec::from_iter(
+                self.prints().map(|one| items(one.number, one.stamp.at_ms, digest(&one.sheet.file.id))),
             ),
-            Thing::Request => Vec::from_iter(
+            ItemKind::Request => Vec::from_iter(
                 self.requests()
-                    .map(|one| known(one.number, one.sent_ms, digest(&(&one.authority, &one.subject)))),
+                    .map(|one| items(one.number, one.sent_ms, digest(&(&one.authority, &one.subject)))),
             ),
-            Thing::Asking => {
-                Vec::from_iter(self.askings().map(|one| known(one.number, one.asked_ms, digest(&one.code))))
-            }
-            Thing::Step => Vec::from_iter(
+            ItemKind::Asking => Vec::from_iter(
+                self.request_groups().map(|one| items(one.number, one.asked_ms, digest(&one.code))),
+            ),
+            ItemKind::Step => Vec::from_iter(
                 self.steps()
-                    .map(|one| known(one.number, one.stamp.at_ms, digest(&(&one.step, &one.stamp.by)))),
+                    .map(|one| items(one.number, one.stamp.at_ms, digest(&(&one.step, &one.stamp.by)))),
             ),
         }
     }
 
     fn content(&self) -> [u8; 16] {
         let root = &self.root;
-        let contents = |thing| Vec::from_iter(self.known(thing).iter().map(|one| (one.number, one.content)));
+        let contents = |kind| Vec::from_iter(self.items(kind).iter().map(|one| (one.number, one.content)));
         let signature = |one: &Signature| (one.file.id, one.signs, one.check.clone());
         let scans = Vec::from_iter(self.scans.iter().map(|(_, scan)| {
             let signatures = Vec::from_iter(scan.signatures.iter().map(signature));
@@ -128,7 +128,7 @@ impl Case {
         }));
         let requests = (
             Vec::from_iter(self.requests().map(|one| (one.answered_ms.is_some(), &one.answer, &one.ways))),
-            Vec::from_iter(self.askings().map(|one| one.state.name())),
+            Vec::from_iter(self.request_groups().map(|one| one.state.name())),
             exchanges,
         );
         let handover = self.handover.as_deref().map(|handover| {
@@ -138,7 +138,8 @@ impl Case {
             (&root.office, &root.service, self.state(), root.documents_last),
             root.due.as_ref().map(|due| (due.accepted_on, &due.deadlines)),
             &self.applicants,
-            [Thing::Document, Thing::Print, Thing::Request, Thing::Asking, Thing::Step].map(contents),
+            [ItemKind::Document, ItemKind::Print, ItemKind::Request, ItemKind::Asking, ItemKind::Step]
+                .map(contents),
             scans,
             requests,
             Vec::from_iter(self.prints().map(|print| &print.signed)),

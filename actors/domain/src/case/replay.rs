@@ -15,12 +15,13 @@
 //!   rest of the journal has had time to arrive.
 
 use super::{
-    Case, Command, Event, Life, LinkAnswer, Mark, Reply, Root, State, Step, StepKind, StepRecord, Stepped,
+    Case, Command, Event, Lifecycle, LinkAnswer, Marker, Reply, Root, State, Step, StepKind, StepRecord,
+    Stepped,
     decide::{done, known},
     life::leads_to,
     officer::is_done,
     outbound::BODIES_TIMER,
-    scans::Act,
+    scans::Action,
     timers,
 };
 use crate::{
@@ -28,8 +29,8 @@ use crate::{
     message::Message,
     number::CaseNumber,
     office_sync::{
-        Deed, Done, Doubt, Retelling, Told, Why,
-        replay::{expect, own_office, unsound},
+        ConflictKind, Decided, OfflineAction, Replay, SyncedEntry, Warning,
+        replay::{expect, invalid_entry, own_office},
     },
     refusal::{CASE_STEP_IMPOSSIBLE, DOCUMENT_UNKNOWN, PRINT_UNKNOWN, REQUEST_UNKNOWN, refuse},
     time::MINUTE_MS,
@@ -39,18 +40,18 @@ use std::sync::Arc;
 /// Overdue timers are delayed by the entry's age divided by this. A journal syncs much faster than it was
 /// written, so the case's later entries arrive first, and nobody is notified "accepted" about a result they
 /// have already collected.
-const REST_PART: i64 = 10;
-const REST_MIN_MS: i64 = 2_000;
-const REST_MAX_MS: i64 = 30 * MINUTE_MS;
+const DELAY_DIVISOR: i64 = 10;
+const DELAY_MIN_MS: i64 = 2_000;
+const DELAY_MAX_MS: i64 = 30 * MINUTE_MS;
 
-type Deeds = Done<Command, Event, Reply>;
+type CaseAction = Decided<Command, Event, Reply>;
 
 /// Returns the entry's step if it is an acceptance or hand-out, for which the visitor holds a receipt.
-fn fact(done: &Deeds) -> Option<&Stepped> {
+fn binding_step(done: &CaseAction) -> Option<&Stepped> {
     stepped(done).filter(|stepped| matches!(stepped.record.step.kind(), StepKind::Accept | StepKind::Issue))
 }
 
-fn stepped(done: &Deeds) -> Option<&Stepped> {
+fn stepped(done: &CaseAction) -> Option<&Stepped> {
     done.events.iter().find_map(|event| match event {
         Event::Stepped(stepped) => Some(&**stepped),
         _ => None,
@@ -58,17 +59,17 @@ fn stepped(done: &Deeds) -> Option<&Stepped> {
 }
 
 impl Case {
-    pub(super) fn take_told(
+    pub(super) fn replay_entry(
         &self,
-        told: &Told<'_>,
+        synced: &SyncedEntry<'_>,
         context: &Context<'_>,
-    ) -> Result<Retelling<Self>, Refusal> {
-        let Deed::Case(done) = &told.entry.deed else { return Err(unsound("deed")) };
+    ) -> Result<Replay<Self>, Refusal> {
+        let OfflineAction::Case(done) = &synced.entry.deed else { return Err(invalid_entry("deed")) };
         match &done.command {
-            Some(Command::Open(opening)) if !self.exists() => own_office(&opening.office, told.office)?,
-            _ => known(self).and_then(|()| own_office(&self.root.office, told.office))?,
+            Some(Command::Open(opening)) if !self.exists() => own_office(&opening.office, synced.office)?,
+            _ => known(self).and_then(|()| own_office(&self.root.office, synced.office))?,
         }
-        let mut retelling = match &done.command {
+        let mut replay = match &done.command {
             None => self.take_answers(done)?,
             Some(command) => {
                 // An officer may have lost the permission since. Any other unauthorised caller never had it.
@@ -76,34 +77,40 @@ impl Case {
                     Err(refusal) if context.origin.principal.kind != "operator" => return Err(refusal),
                     allowed => allowed.err(),
                 };
-                let retelling = self.take_command(command, done, told, context)?;
-                let counts = !retelling.decision.events.is_empty();
-                let barred = barred.map(|refusal| Doubt {
+                let replay = self.take_command(command, done, synced, context)?;
+                let counts = !replay.decision.events.is_empty();
+                let barred = barred.map(|refusal| Warning {
                     refusal: Some(refusal),
-                    ..Doubt::new(Why::PersonBarred, true).with("person", context.origin.principal.id.as_str())
+                    ..Warning::new(ConflictKind::PersonBarred, true)
+                        .with("person", context.origin.principal.id.as_str())
                 });
-                retelling.doubted(self.other_world(done, context).or(barred).filter(|_| counts))
+                replay.with_warning(self.catalogue_conflict(done, context).or(barred).filter(|_| counts))
             }
         };
-        retelling.decision = self.in_line(retelling.decision, told, context);
-        Ok(retelling)
+        replay.decision = self.reconcile(replay.decision, synced, context);
+        Ok(replay)
     }
 
     fn take_command(
         &self,
         command: &Command,
-        done: &Deeds,
-        told: &Told<'_>,
+        done: &CaseAction,
+        synced: &SyncedEntry<'_>,
         context: &Context<'_>,
-    ) -> Result<Retelling<Self>, Refusal> {
-        let nothing = || Retelling::nothing(done.reply.as_ref());
+    ) -> Result<Replay<Self>, Refusal> {
+        let nothing = || Replay::nothing(done.reply.as_ref());
         Ok(match command {
             // The visitor holds the sheet that the office printed, so record it. Identical bytes are still
             // recorded once.
-            Command::RecordPrint { sheet, .. } => {
-                self.anew(&Command::RecordPrint { sheet: sheet.clone(), once: false }, done, told, context)
+            Command::RecordPrint { sheet, .. } => self.redecide(
+                &Command::RecordPrint { sheet: sheet.clone(), once: false },
+                done,
+                synced,
+                context,
+            ),
+            _ if synced.repeated => {
+                nothing().with_warning(binding_step(done).and_then(|fact| self.other_deadline(fact)))
             }
-            _ if told.repeated => nothing().doubted(fact(done).and_then(|fact| self.other_deadline(fact))),
             // The case id is derived from the request, so this is the same request.
             Command::Open(_) if self.exists() => nothing(),
             Command::ChooseNotices(_)
@@ -119,15 +126,13 @@ impl Case {
             | Command::TakeOver
             | Command::BringUpToDate
             | Command::Recount
-            | Command::NoteCheck(_) => {
-                self.decide(command, context).map_or_else(|_| nothing(), Retelling::of)
+            | Command::NoteCheck(_) => self.decide(command, context).map_or_else(|_| nothing(), Replay::of),
+            _ if synced.entry.footing.digest == self.precondition_of(None).digest => {
+                self.adopt(command, done, synced, context)?
             }
-            _ if told.entry.footing.digest == self.rests_on(None).digest => {
-                self.adopt(command, done, told, context)?
-            }
-            _ => match fact(done) {
-                Some(fact) => self.take_fact(fact, done, told, context)?,
-                None => self.anew(command, done, told, context),
+            _ => match binding_step(done) {
+                Some(fact) => self.apply_binding_step(fact, done, synced, context)?,
+                None => self.redecide(command, done, synced, context),
             },
         })
     }
@@ -136,11 +141,11 @@ impl Case {
     fn adopt(
         &self,
         command: &Command,
-        done: &Deeds,
-        told: &Told<'_>,
+        done: &CaseAction,
+        synced: &SyncedEntry<'_>,
         context: &Context<'_>,
-    ) -> Result<Retelling<Self>, Refusal> {
-        let mut decision = Retelling::<Self>::nothing(done.reply.as_ref()).decision;
+    ) -> Result<Replay<Self>, Refusal> {
+        let mut decision = Replay::<Self>::nothing(done.reply.as_ref()).decision;
         decision.events.extend(done.events.iter().filter_map(|event| match event {
             Event::Listed { .. } if self.listed => None,
             Event::Listed { applicants, officer } => Some(Event::Listed {
@@ -149,39 +154,39 @@ impl Case {
             }),
             other => Some(other.clone()),
         }));
-        self.expect_sound(&decision.events, told.office, false, context)?;
-        decision.sends = told.entry.sends();
-        decision.sends.iter().try_for_each(|send| self.expect_own(send, told.office, context))?;
+        self.expect_valid_events(&decision.events, synced.office, false, context)?;
+        decision.sends = synced.entry.sends();
+        decision.sends.iter().try_for_each(|send| self.expect_own(send, synced.office, context))?;
         if stepped(done)
             .is_some_and(|one| matches!(one.record.to, State::Issued | State::Withdrawn | State::Unclaimed))
         {
             // Inbound messages may have arrived in the cluster. Their retention year starts now.
             decision.timers.extend(self.ending(context).1);
         }
-        Ok(Retelling { command: Some(command.clone()), ..Retelling::of(decision) })
+        Ok(Replay { command: Some(command.clone()), ..Replay::of(decision) })
     }
 
     /// Decides the entry's command again on the cluster's state.
-    fn anew(
+    fn redecide(
         &self,
         command: &Command,
-        done: &Deeds,
-        told: &Told<'_>,
+        done: &CaseAction,
+        synced: &SyncedEntry<'_>,
         context: &Context<'_>,
-    ) -> Retelling<Self> {
-        let nothing = || Retelling::nothing(done.reply.as_ref());
-        let Some(mut command) = self.renumbered(command, &told.entry.footing) else {
+    ) -> Replay<Self> {
+        let nothing = || Replay::nothing(done.reply.as_ref());
+        let Some(mut command) = self.renumbered(command, &synced.entry.footing) else {
             let gone = match command {
                 Command::RemoveDocument { .. } => return nothing(),
                 Command::Scan(_) => DOCUMENT_UNKNOWN,
                 Command::AttachSigned { .. } => PRINT_UNKNOWN,
                 _ => REQUEST_UNKNOWN,
             };
-            return nothing().doubted(Some(self.moved(false, Some(refuse(gone)))));
+            return nothing().with_warning(Some(self.moved_warning(false, Some(refuse(gone)))));
         };
         // Added pages are appended to whatever the scan has now.
         if let Command::Scan(change) = &mut command
-            && matches!(change.act, Act::Add(_))
+            && matches!(change.act, Action::Add(_))
         {
             change.revision = None;
         }
@@ -201,11 +206,11 @@ impl Case {
         };
         match decided {
             Ok(decision) => {
-                let doubt = self.corrected_here(done).then(|| self.moved(true, None));
-                Retelling { decision, command: Some(command), doubt }
+                let warning = self.corrected_here(done).then(|| self.moved_warning(true, None));
+                Replay { decision, command: Some(command), warning }
             }
             Err(_) if stepped(done).is_some_and(|stepped| self.has_taken(&stepped.record)) => nothing(),
-            Err(refusal) => nothing().doubted(Some(self.moved(false, Some(refusal)))),
+            Err(refusal) => nothing().with_warning(Some(self.moved_warning(false, Some(refusal)))),
         }
     }
 
@@ -217,49 +222,51 @@ impl Case {
     }
 
     /// Returns true if the entry corrects an applicant who was corrected differently in the cluster.
-    fn corrected_here(&self, done: &Deeds) -> bool {
+    fn corrected_here(&self, done: &CaseAction) -> bool {
         done.events.iter().any(|event| {
             let Event::ApplicantsCorrected(corrected) = event else { return false };
             (1..).zip(&self.applicants).any(|(number, own)| {
-                let told = corrected.applicants.iter().find(|one| one.number == number);
-                told.is_some_and(|one| one.before != *own && one.after != *own)
+                let synced = corrected.applicants.iter().find(|one| one.number == number);
+                synced.is_some_and(|one| one.before != *own && one.after != *own)
             })
         })
     }
 
     /// Applies an offline acceptance or hand-out to a case that has changed since.
-    fn take_fact(
+    fn apply_binding_step(
         &self,
-        fact: &Stepped,
-        done: &Deeds,
-        told: &Told<'_>,
+        binding_step: &Stepped,
+        done: &CaseAction,
+        synced: &SyncedEntry<'_>,
         context: &Context<'_>,
-    ) -> Result<Retelling<Self>, Refusal> {
-        let (from, kind) = (self.state(), fact.record.step.kind());
+    ) -> Result<Replay<Self>, Refusal> {
+        let (from, kind) = (self.state(), binding_step.record.step.kind());
         let to = if kind == StepKind::Accept { State::Accepted } else { State::Issued };
-        expect(fact.life.state() == to, "events")?;
-        let nothing = Retelling::nothing(done.reply.as_ref());
+        expect(binding_step.life.state() == to, "events")?;
+        let nothing = Replay::nothing(done.reply.as_ref());
         if self.steps().any(|own| own.step.kind() == kind) {
-            let same = if to == State::Issued { self.has_taken(&fact.record) } else { !is_done(from) };
-            return Ok(nothing.doubted(if same {
-                self.other_deadline(fact)
+            let same =
+                if to == State::Issued { self.has_taken(&binding_step.record) } else { !is_done(from) };
+            return Ok(nothing.with_warning(if same {
+                self.other_deadline(binding_step)
             } else {
-                Some(self.moved(false, None))
+                Some(self.moved_warning(false, None))
             }));
         }
-        let record = StepRecord { number: self.root.steps_last + 1, from, ..StepRecord::clone(&fact.record) };
+        let record =
+            StepRecord { number: self.root.steps_last + 1, from, ..StepRecord::clone(&binding_step.record) };
         let mut decision = nothing.decision;
         if let Reply::Advanced(advanced) = &mut decision.reply {
             advanced.step = record.number;
         }
         decision.events.push(Event::Stepped(Box::new(Stepped {
             record: Arc::new(record),
-            life: fact.life.clone(),
-            due: self.root.due.clone().or_else(|| fact.due.clone()),
+            life: binding_step.life.clone(),
+            due: self.root.due.clone().or_else(|| binding_step.due.clone()),
             request: None,
             cleared: Vec::new(),
         })));
-        self.expect_sound(&decision.events, told.office, true, context)?;
+        self.expect_valid_events(&decision.events, synced.office, true, context)?;
         if to == State::Issued {
             let (sends, timer) = self.ending(context);
             // A case that had already ended has withdrawn its requests.
@@ -269,12 +276,13 @@ impl Case {
             decision.timers.push(TimerChange::Clear { name: BODIES_TIMER.to_owned() });
         }
         let decision = self.with_report(self.with_release(decision), context);
-        Ok(Retelling::of(decision).doubted(leads_to(from, kind).is_empty().then(|| self.moved(true, None))))
+        Ok(Replay::of(decision)
+            .with_warning(leads_to(from, kind).is_empty().then(|| self.moved_warning(true, None))))
     }
 
     /// Replays an answer that the case received from its queue while offline.
-    fn take_answers(&self, done: &Deeds) -> Result<Retelling<Self>, Refusal> {
-        let [event] = &done.events[..] else { return Err(unsound("events")) };
+    fn take_answers(&self, done: &CaseAction) -> Result<Replay<Self>, Refusal> {
+        let [event] = &done.events[..] else { return Err(invalid_entry("events")) };
         let taken = match event {
             Event::NumberGiven(number) => return Ok(self.take_number(*number)),
             Event::TicketAnswered { answer } => {
@@ -282,79 +290,83 @@ impl Case {
                 link.is_some_and(|link| link.answer != *answer && link.answer != LinkAnswer::Linked)
             }
             Event::OfficerSet(_) => self.officer.is_none(),
-            _ => return Err(unsound("events")),
+            _ => return Err(invalid_entry("events")),
         };
-        Ok(Retelling::of(done_with(taken.then(|| event.clone()))))
+        Ok(Replay::of(done_with(taken.then(|| event.clone()))))
     }
 
     /// Applies the case number assigned offline, which is on the office's receipt. It replaces a number that
     /// the cluster assigned after the office's replica was last updated, unless that one was printed too.
     /// Acceptance in the cluster alone proves nothing, since its reply may never have arrived.
-    fn take_number(&self, number: CaseNumber) -> Retelling<Self> {
-        let given = Retelling::of(done_with(Some(Event::NumberGiven(number))));
+    fn take_number(&self, number: CaseNumber) -> Replay<Self> {
+        let given = Replay::of(done_with(Some(Event::NumberGiven(number))));
         let Some(own) = self.root.number else { return given };
-        let twice = |stands| Some(Doubt::new(Why::NameTwice, stands).with("number", own.to_string()));
+        let twice =
+            |applied| Some(Warning::new(ConflictKind::NameTwice, applied).with("number", own.to_string()));
         let accepted_ms = self.root.due.as_ref().map_or(i64::MAX, |due| due.accepted_ms);
         if own == number {
-            Retelling::nothing(None)
+            Replay::nothing(None)
         } else if self.prints().any(|print| print.stamp.at_ms >= accepted_ms) {
-            Retelling::nothing(None).doubted(twice(false))
+            Replay::nothing(None).with_warning(twice(false))
         } else {
             // After acceptance, the portal and notices may have shown the old number.
 
-            given.doubted(twice(true).filter(|_| self.root.due.is_some()))
+            given.with_warning(twice(true).filter(|_| self.root.due.is_some()))
         }
     }
 
-    fn moved(&self, stands: bool, refusal: Option<Refusal>) -> Doubt {
-        let mut doubt =
-            Doubt { refusal, ..Doubt::new(Why::CaseMoved, stands) }.with("state", self.state().name());
+    fn moved_warning(&self, applied: bool, refusal: Option<Refusal>) -> Warning {
+        let mut warning = Warning { refusal, ..Warning::new(ConflictKind::CaseMoved, applied) }
+            .with("state", self.state().name());
         if let Some(last) = self.steps().last() {
             let by = &last.stamp.by;
-            doubt = doubt
+            warning = warning
                 .with("step", last.step.name())
                 .with("by", format!("{}/{}", by.kind, by.id))
                 .with("at_ms", last.stamp.at_ms.to_string());
         }
-        if let Life::Withdrawn { reason } = &self.root.life {
-            doubt = doubt.with("reason", reason.as_str());
+        if let Lifecycle::Withdrawn { reason } = &self.root.life {
+            warning = warning.with("reason", reason.as_str());
         }
-        doubt
+        warning
     }
 
     /// Returns a warning if the cluster also accepted the case, with a different deadline from the one on the
     /// office's receipt.
-    fn other_deadline(&self, fact: &Stepped) -> Option<Doubt> {
-        let told = fact.due.as_ref().filter(|_| fact.record.step.kind() == StepKind::Accept)?;
+    fn other_deadline(&self, binding_step: &Stepped) -> Option<Warning> {
+        let synced =
+            binding_step.due.as_ref().filter(|_| binding_step.record.step.kind() == StepKind::Accept)?;
         let own = self.root.due.as_ref()?.deadlines.ready.date;
-        (own != told.deadlines.ready.date)
-            .then(|| Doubt::new(Why::TermChanged, false).with("deadline", own.to_string()))
+        (own != synced.deadlines.ready.date)
+            .then(|| Warning::new(ConflictKind::TermChanged, false).with("deadline", own.to_string()))
     }
 
     /// Returns a warning if the current catalogue contradicts an offline opening or acceptance: the service
     /// has ended or the deadline differs.
-    fn other_world(&self, done: &Deeds, context: &Context<'_>) -> Option<Doubt> {
-        let accepted =
-            fact(done).filter(|fact| fact.record.to == State::Accepted).and_then(|fact| fact.due.as_ref());
+    fn catalogue_conflict(&self, done: &CaseAction, context: &Context<'_>) -> Option<Warning> {
+        let accepted = binding_step(done)
+            .filter(|fact| fact.record.to == State::Accepted)
+            .and_then(|fact| fact.due.as_ref());
         let code = match &done.command {
             Some(Command::Open(opening)) => &opening.service,
             _ => accepted.map(|_| &self.root.service)?,
         };
         if context.catalogue.service(code).is_none_or(|service| !service.active) {
-            return Some(Doubt::new(Why::ServiceEnded, true).with("service", code.as_str()));
+            return Some(Warning::new(ConflictKind::ServiceEnded, true).with("service", code.as_str()));
         }
-        let (due, place) = (accepted?, self.place(context.catalogue, context.directory).ok()?);
+        let (due, place) = (accepted?, self.term_context(context.catalogue, context.directory).ok()?);
         let now =
             context.catalogue.service_deadlines(place.service, due.accepted_on, &place.office.region).ok()?;
-        (now.ready.date != due.deadlines.ready.date)
-            .then(|| Doubt::new(Why::TermChanged, true).with("deadline", now.ready.date.to_string()))
+        (now.ready.date != due.deadlines.ready.date).then(|| {
+            Warning::new(ConflictKind::TermChanged, true).with("deadline", now.ready.date.to_string())
+        })
     }
 
     /// Reconciles a replayed decision's markers, timers and messages with state that only the cluster has.
-    fn in_line(
+    fn reconcile(
         &self,
         mut decision: Decision<Self>,
-        told: &Told<'_>,
+        synced: &SyncedEntry<'_>,
         context: &Context<'_>,
     ) -> Decision<Self> {
         // `CaseDone` is still sent: it is safe to repeat, and the office's queue may not have known of the
@@ -367,7 +379,7 @@ impl Case {
         if decision.events.iter().any(|event| matches!(event, Event::Stepped(_))) {
             decision = self.with_number(decision, context);
         }
-        let age_ms = told.now_ms.saturating_sub(context.now_ms);
+        let age_ms = synced.now_ms.saturating_sub(context.now_ms);
         // The request could not be sent while the link was down, so its expiry period starts now.
         for send in &mut decision.sends {
             if let Message::ChannelRequest(request) = &mut send.message {
@@ -378,39 +390,39 @@ impl Case {
         let mut case = self.clone();
         for event in &mut decision.events {
             if let (Event::Stepped(stepped), Ok(place)) =
-                (&mut *event, case.place(context.catalogue, context.directory))
+                (&mut *event, case.term_context(context.catalogue, context.directory))
             {
                 let (life, due) = (stepped.life.clone(), stepped.due.clone());
                 // A term that was stopped in time is not overdue, whatever the cluster has marked since.
                 let goes_on = life.state().term_runs() || life.state() == case.state();
                 let mut after = Root { life, due, marks: case.root.marks.clone(), ..Root::default() };
-                let at_ms = if goes_on { told.now_ms } else { context.now_ms };
+                let at_ms = if goes_on { synced.now_ms } else { context.now_ms };
                 stepped.cleared = timers::clear_outdated(&mut after, at_ms, &place);
                 let fetched =
                     stepped.record.to == State::Issued && after.marks.storage_over_ms > Some(context.now_ms);
-                stepped.cleared.extend(fetched.then_some(Mark::StorageOver));
+                stepped.cleared.extend(fetched.then_some(Marker::StorageOver));
             }
             case.evolve(event, &meta);
         }
         let of_mark = |timer: &TimerChange| {
             let (TimerChange::Set { name, .. } | TimerChange::Clear { name }) = timer;
-            Mark::ALL.iter().any(|mark| mark.timer() == name)
+            Marker::ALL.iter().any(|mark| mark.timer() == name)
         };
         decision.timers.retain(|timer| !of_mark(timer));
-        decision.timers.extend(match case.place(context.catalogue, context.directory) {
+        decision.timers.extend(match case.term_context(context.catalogue, context.directory) {
             Ok(place) => {
                 timers::changes(&timers::wanted(&self.root, &place), &timers::wanted(&case.root, &place))
             }
             // The service no longer exists, so use the timers that the office calculated.
-            Err(_) => told.entry.timers().into_iter().filter(of_mark).collect(),
+            Err(_) => synced.entry.timers().into_iter().filter(of_mark).collect(),
         });
         let mut decision = self.with_notices(decision, context);
-        let rest_ms = (age_ms / REST_PART).clamp(REST_MIN_MS, REST_MAX_MS);
+        let delay_ms = (age_ms / DELAY_DIVISOR).clamp(DELAY_MIN_MS, DELAY_MAX_MS);
         for timer in &mut decision.timers {
             if let TimerChange::Set { due_ms, .. } = timer
-                && *due_ms <= told.now_ms
+                && *due_ms <= synced.now_ms
             {
-                *due_ms = told.now_ms + rest_ms;
+                *due_ms = synced.now_ms + delay_ms;
             }
         }
         decision

@@ -3,8 +3,8 @@
 //! access to other cases and offices.
 
 use super::{
-    APPLICANTS_MAX, Case, DOCUMENTS_MAX, Dealt, Event, Exchange, INTERAGENCY_MAX, InteragencyRequest,
-    STEPS_MAX, State, StepRecord, get,
+    APPLICANTS_MAX, Case, DOCUMENTS_MAX, Event, Exchange, ExchangeUpdate, INTERAGENCY_MAX,
+    InteragencyRequest, STEPS_MAX, State, StepRecord, get,
     handover::HandoverEvent,
     life::leads_to,
     prints::{self, PRINTS_MAX},
@@ -16,14 +16,14 @@ use crate::{
     entry::entry_id,
     exchange,
     message::Message,
-    office_sync::replay::{expect, is_moment, rows_fit},
-    register::Word,
+    office_sync::replay::{expect, is_timestamp, rows_fit},
+    register::RegisterMessage,
 };
 
 impl Case {
     /// Refuses events that cannot follow from the case's current state. With `forced`, a step need not be
     /// allowed by [`leads_to`].
-    pub(super) fn expect_sound(
+    pub(super) fn expect_valid_events(
         &self,
         events: &[Event],
         office: &str,
@@ -43,12 +43,12 @@ impl Case {
     fn may_follow(&self, event: &Event, office: &str, forced: bool, context: &Context<'_>) -> bool {
         let root = &self.root;
         let up_to =
-            |number: u32, last: usize, most: usize| (1..=most.min(last + 1)).contains(&(number as usize));
+            |number: u32, last: usize, max: usize| (1..=max.min(last + 1)).contains(&(number as usize));
         match event {
             Event::Opened(opened) => {
                 opened.opening.office == office
                     && (1..=APPLICANTS_MAX).contains(&opened.opening.applicants.len())
-                    && is_moment(opened.stamp.at_ms)
+                    && is_timestamp(opened.stamp.at_ms)
             }
             Event::Listed { applicants, .. } => *applicants as usize == self.applicants.len(),
             Event::DocumentAdded(document) => {
@@ -64,13 +64,12 @@ impl Case {
                     && (record.from, record.to) == (self.state(), stepped.life.state())
                     && (forced || leads_to(record.from, record.step.kind()).contains(&record.to))
                     && stepped.due.is_some() == accepted
-                    && stepped
-                        .due
-                        .as_ref()
-                        .is_none_or(|due| is_moment(due.accepted_ms) && due.deadlines.ready.date.year() > 0)
+                    && stepped.due.as_ref().is_none_or(|due| {
+                        is_timestamp(due.accepted_ms) && due.deadlines.ready.date.year() > 0
+                    })
                     && stepped.request.as_ref().is_none_or(|request| self.is_request(request, 1))
             }
-            Event::Asked(dealt) | Event::Exchanged(dealt) => self.may_deal(dealt, context),
+            Event::Asked(update) | Event::Exchanged(update) => self.may_exchange(update, context),
             Event::ApplicantsCorrected(corrected) => corrected
                 .applicants
                 .iter()
@@ -88,7 +87,7 @@ impl Case {
                     self.placement().is_some_and(|own| own.transfer == new.transfer)
                 }
                 HandoverEvent::SetSent(_) => true,
-                HandoverEvent::Reviewed(review) => is_moment(review.stamp.at_ms),
+                HandoverEvent::Reviewed(review) => is_timestamp(review.stamp.at_ms),
             },
             Event::Printed(print) => {
                 up_to(print.number, self.prints.len(), PRINTS_MAX) && print.signed.len() <= prints::SIGNED_MAX
@@ -112,7 +111,7 @@ impl Case {
     fn is_next(&self, record: &StepRecord, nth: u32) -> bool {
         record.number == self.root.steps_last + nth
             && record.number <= STEPS_MAX
-            && is_moment(record.stamp.at_ms)
+            && is_timestamp(record.stamp.at_ms)
     }
 
     /// Returns true if the request is one of the case's existing requests or one of the next `new`.
@@ -121,25 +120,25 @@ impl Case {
         (1..=last).contains(&(request.number as usize))
     }
 
-    fn may_deal(&self, dealt: &Dealt, context: &Context<'_>) -> bool {
+    fn may_exchange(&self, update: &ExchangeUpdate, context: &Context<'_>) -> bool {
         // Bodies and files that an exchange refers to can be read through the case, so an office must not add
         // references.
         let own = |exchange: &Exchange| {
-            let brought = (&exchange.answer, &exchange.others[..], &exchange.files[..]);
+            let received = (&exchange.answer, &exchange.others[..], &exchange.files[..]);
             let known = self.exchange_of(exchange.number);
             (1..=INTERAGENCY_MAX).contains(&exchange.number)
-                && exchange.id == exchange::within(&self.id, exchange.number)
+                && exchange.id == exchange::child_id(&self.id, exchange.number)
                 && (&exchange.body.holder, exchange.body.number) == (context.this, u64::from(exchange.number))
                 && match known {
-                    Some(known) => brought == (&known.answer, &known.others[..], &known.files[..]),
-                    None => brought.0.is_none() && brought.1.is_empty() && brought.2.is_empty(),
+                    Some(known) => received == (&known.answer, &known.others[..], &known.files[..]),
+                    None => received.0.is_none() && received.1.is_empty() && received.2.is_empty(),
                 }
         };
-        (1..).zip(&dealt.records).all(|(nth, record)| self.is_next(record, nth))
-            && dealt.requests.iter().all(|request| self.is_request(request, dealt.requests.len()))
-            && dealt.exchanges.iter().all(|exchange| own(exchange))
-            && dealt.asking.as_ref().is_none_or(|asking| (1..=INTERAGENCY_MAX).contains(&asking.number))
-            && dealt.life.as_ref().is_none_or(|life| {
+        (1..).zip(&update.records).all(|(nth, record)| self.is_next(record, nth))
+            && update.requests.iter().all(|request| self.is_request(request, update.requests.len()))
+            && update.exchanges.iter().all(|exchange| own(exchange))
+            && update.asking.as_ref().is_none_or(|asking| (1..=INTERAGENCY_MAX).contains(&asking.number))
+            && update.life.as_ref().is_none_or(|life| {
                 [self.state(), life.state()]
                     .iter()
                     .all(|state| matches!(state, State::Accepted | State::Interagency))
@@ -153,13 +152,13 @@ impl Case {
         let own = match (&send.message, target.kind) {
             (Message::FileHeld { office: reader }, Kind::File) => reader == office,
             (Message::FileReleased, Kind::File) => {
-                self.scans().flat_map(|scan| scan.named()).any(|file| file.id.entity() == *target)
+                self.scans().flat_map(|scan| scan.referenced()).any(|file| file.id.entity() == *target)
             }
             (Message::ChannelRequest(request), Kind::Channel) => {
                 request.case == *self.id && within(&request.id) && request.body.holder == *context.this
             }
             (Message::RequestWithdrawn { id }, Kind::Channel) => within(id),
-            (Message::Register(Word::Enter(entry)), Kind::Entry) => {
+            (Message::Register(RegisterMessage::Enter(entry)), Kind::Entry) => {
                 (entry.office.as_str(), entry.case.as_str()) == (office, &*self.id)
                     && target.id.ends_with(&entry_id("", &self.id))
             }

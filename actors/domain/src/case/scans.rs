@@ -88,14 +88,14 @@ pub struct Change {
     pub revision: Option<u32>,
     /// The maximum total size of the case's files, from the settings of the node that received the call.
     pub case_bytes_max: u64,
-    pub act: Act,
+    pub act: Action,
     /// The signer's verification result for the signature in `act`, if it has one.
     #[serde(with = "Since::<7>")]
     pub check: Check,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Act {
+pub enum Action {
     /// Appends all pages of these files.
     Add(Vec<FileRef>),
     /// Replaces the page list. Pages may come from the scan's own files or from `more`. Files with no
@@ -119,7 +119,7 @@ pub enum Act {
 
 /// The kind of change that a scan event records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Done {
+pub enum ChangeKind {
     Pages,
     Composed,
     Signed,
@@ -137,7 +137,7 @@ impl Scan {
     }
 
     /// Returns every file that the scan refers to, including signatures. A file may appear more than once.
-    pub fn named(&self) -> impl Iterator<Item = &FileRef> {
+    pub fn referenced(&self) -> impl Iterator<Item = &FileRef> {
         let signatures = self.signatures.iter().chain(&self.certified).map(|signature| &signature.file);
         self.files.iter().chain(&self.composed).chain(signatures)
     }
@@ -151,7 +151,7 @@ impl Scan {
     }
 
     /// Returns the displayed pages as (file id, page number, rotation).
-    pub fn shown(&self) -> impl Iterator<Item = (FileId, u32, u8)> {
+    pub fn displayed(&self) -> impl Iterator<Item = (FileId, u32, u8)> {
         let id = |page: &Page| self.files.get(usize::from(page.file)).map(|file| file.id);
         self.pages.iter().filter_map(move |page| Some((id(page)?, page.page, page.turn)))
     }
@@ -204,7 +204,7 @@ impl Scan {
         Ok(())
     }
 
-    fn put_beside(&mut self, new: Signature) -> Result<(), Refusal> {
+    fn attach(&mut self, new: Signature) -> Result<(), Refusal> {
         if !self.signatures.iter().any(|known| (known.file.id, known.signs) == (new.file.id, new.signs)) {
             if self.signatures.len() >= SIGNATURES_MAX {
                 return Err(refuse(CASE_LIMIT).with("signatures", format!("at most {SIGNATURES_MAX}")));
@@ -216,7 +216,7 @@ impl Scan {
 
     /// Appends files, skipping those already present, since scanners and people often send a file twice.
     fn add(&mut self, more: &[FileRef]) -> Result<(), Refusal> {
-        let mut pages: Vec<_> = self.shown().collect();
+        let mut pages: Vec<_> = self.displayed().collect();
         let mut known: BTreeSet<_> = self.files.iter().map(|file| file.id).collect();
         for file in more.iter().filter(|file| known.insert(file.id)) {
             let room = (PAGES_MAX + 1).saturating_sub(pages.len());
@@ -239,7 +239,7 @@ fn signature(file: &FileRef, signs: FileId, check: &Check, stamp: Stamp) -> Resu
 }
 
 fn ids(scan: Option<&Scan>) -> BTreeSet<FileId> {
-    scan.into_iter().flat_map(Scan::named).map(|file| file.id).collect()
+    scan.into_iter().flat_map(Scan::referenced).map(|file| file.id).collect()
 }
 
 impl Case {
@@ -254,16 +254,16 @@ impl Case {
     }
 
     /// Returns true if the scan's files and pages can no longer be changed.
-    pub fn is_fixed(&self, scan: &Scan) -> bool {
+    pub fn is_frozen(&self, scan: &Scan) -> bool {
         !scan.files.is_empty() && scan.after_step != self.root.steps_last
     }
 
     /// Authorises an external system's change. It may change only the documents that it added, and may not
     /// certify.
     pub(super) fn may_change_scan(&self, change: &Change, context: &Context<'_>) -> Result<(), Refusal> {
-        let brought = get(&self.documents, change.document).map(|document| &document.added_by);
-        let certifies = matches!(change.act, Act::Certify { .. });
-        if brought == Some(&context.origin.principal) && !certifies {
+        let added_by = get(&self.documents, change.document).map(|document| &document.added_by);
+        let certifies = matches!(change.act, Action::Certify { .. });
+        if added_by == Some(&context.origin.principal) && !certifies {
             Ok(())
         } else {
             Err(access::denied(context))
@@ -280,7 +280,7 @@ impl Case {
             return Err(refuse(DOCUMENT_UNKNOWN).with("document", document.to_string()));
         }
         // Composing a PDF from unchanged pages adds no information, so it is allowed on a closed case.
-        if !self.state().takes_documents() && !matches!(change.act, Act::Composed(_)) {
+        if !self.state().takes_documents() && !matches!(change.act, Action::Composed(_)) {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
         }
         let now = stamp(&self.root.office, context);
@@ -300,7 +300,7 @@ impl Case {
         if change.revision.is_some_and(|seen| seen != revision) {
             return Err(refuse(SCAN_CHANGED).with("revision", revision.to_string()));
         }
-        let fixed = self.is_fixed(&scan);
+        let fixed = self.is_frozen(&scan);
         let what = act(&mut scan, change, &now, fixed)?;
         if scan.revision != revision {
             if fixed {
@@ -312,19 +312,19 @@ impl Case {
         if before.map_or(scan.revision == 0, |before| *before == scan) {
             return Ok(decision);
         }
-        let (held, named) = (ids(before), ids(Some(&scan)));
-        if !named.is_subset(&held) {
-            self.within(change.case_bytes_max, &scan)?;
+        let (held, referenced) = (ids(before), ids(Some(&scan)));
+        if !referenced.is_subset(&held) {
+            self.expect_total_size(change.case_bytes_max, &scan)?;
         }
-        decision.sends.extend(named.difference(&held).map(|id| file::held(*id, &self.root.office)));
-        decision.sends.extend(held.difference(&named).map(|id| file::released(*id)));
+        decision.sends.extend(referenced.difference(&held).map(|id| file::held(*id, &self.root.office)));
+        decision.sends.extend(held.difference(&referenced).map(|id| file::released(*id)));
         decision.events.push(Event::Scanned { what, scan: Arc::new(scan) });
         Ok(decision)
     }
 
     /// Checks the total size of the case's uploaded files. Composed PDFs are not counted: they are not much
     /// larger, and composing must not fail on this limit.
-    fn within(&self, bytes_max: u64, changed: &Scan) -> Result<(), Refusal> {
+    fn expect_total_size(&self, bytes_max: u64, changed: &Scan) -> Result<(), Refusal> {
         let scans = self.scans().filter(|scan| scan.document != changed.document).chain([changed]);
         let files = scans.flat_map(|scan| &scan.files);
         let sizes: BTreeMap<_, _> = files.map(|file| (file.id, file.size)).collect();
@@ -347,43 +347,45 @@ impl Case {
     }
 }
 
-fn act(scan: &mut Scan, change: &Change, now: &Stamp, fixed: bool) -> Result<Done, Refusal> {
+fn act(scan: &mut Scan, change: &Change, now: &Stamp, fixed: bool) -> Result<ChangeKind, Refusal> {
     let Change { act, check, .. } = change;
-    if scan.files.is_empty() && !matches!(act, Act::Add(_) | Act::Arrange { .. }) {
+    if scan.files.is_empty() && !matches!(act, Action::Add(_) | Action::Arrange { .. }) {
         return Err(refuse(SCAN_MISSING).with("document", scan.document.to_string()));
     }
     match act {
-        Act::Add(more) => scan.add(more).map(|()| Done::Pages),
-        Act::Arrange { pages, more, without } => scan.arrange(pages, more, without).map(|()| Done::Pages),
-        Act::Composed(file) => {
+        Action::Add(more) => scan.add(more).map(|()| ChangeKind::Pages),
+        Action::Arrange { pages, more, without } => {
+            scan.arrange(pages, more, without).map(|()| ChangeKind::Pages)
+        }
+        Action::Composed(file) => {
             // Retain the first composed file, because somebody may be signing it.
             if scan.whole().is_none() {
                 scan.composed = Some(file.clone());
             }
-            Ok(Done::Composed)
+            Ok(ChangeKind::Composed)
         }
-        Act::Sign { signs, signature: file } => {
+        Action::Sign { signs, signature: file } => {
             if !scan.has(*signs) {
                 return Err(refuse(FIELD_INVALID).with("signs", "a file of this document"));
             }
-            scan.put_beside(signature(file, *signs, check, now.clone())?)?;
-            Ok(Done::Signed)
+            scan.attach(signature(file, *signs, check, now.clone())?)?;
+            Ok(ChangeKind::Signed)
         }
-        Act::Certify { signs, signature: file } => {
+        Action::Certify { signs, signature: file } => {
             let whole = scan.whole().ok_or_else(|| refuse(SCAN_NOT_WHOLE))?;
             if whole.id != *signs {
                 return Err(refuse(SCAN_CHANGED).with("whole", whole.id.to_string()));
             }
             let new = signature(file, *signs, check, now.clone())?;
-            check.expect_not_bad()?;
+            check.expect_not_invalid()?;
             let same = |known: &Signature| known.file.id == file.id && known.stamp.by == now.by;
             // An earlier certification may have been sent with the set, so retain it among the signatures.
             if !scan.certified.as_ref().is_some_and(same)
                 && let Some(earlier) = scan.certified.replace(new).filter(|_| fixed)
             {
-                scan.put_beside(earlier)?;
+                scan.attach(earlier)?;
             }
-            Ok(Done::Certified)
+            Ok(ChangeKind::Certified)
         }
     }
 }

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 
 /// The means by which a document set is delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Way {
+pub enum Medium {
     Paper,
     /// Only files are delivered, so a document without a file counts as missing.
     Channel,
@@ -48,18 +48,18 @@ pub struct SetFile {
 pub struct Gap {
     /// The document's code in the service's document list.
     pub kind: String,
-    pub lack: Lack,
+    pub lack: Missing,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Lack {
+pub enum Missing {
     Document,
     /// The original is required, but the case has only a copy.
     Original,
     Scan,
 }
 
-impl Lack {
+impl Missing {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Document => "document",
@@ -80,7 +80,7 @@ impl Set {
 
 impl Case {
     /// Builds the case's set from all documents except those that the catalogue says stay in the office.
-    pub fn set(&self, service: &Service, way: Way) -> Set {
+    pub fn set(&self, service: &Service, medium: Medium) -> Set {
         let goes = |kind: &str| service.document(kind).is_none_or(|listed| listed.set != InSet::Never);
         let documents: Vec<_> = self
             .documents()
@@ -95,7 +95,7 @@ impl Case {
             })
             .collect();
         let gaps = service.documents.iter().filter_map(|listed| {
-            lack(listed, &documents, way).map(|lack| Gap { kind: listed.code.clone(), lack })
+            lack(listed, &documents, medium).map(|lack| Gap { kind: listed.code.clone(), lack })
         });
         Set { gaps: gaps.collect(), documents }
     }
@@ -109,7 +109,7 @@ fn files_of(scan: &Scan) -> Vec<SetFile> {
         let all = scan.signatures.iter().chain(&scan.certified);
         all.filter(|signature| signature.signs == file.id).map(|signature| signature.file.clone()).collect()
     };
-    let shown: BTreeSet<_> = scan.shown().map(|(id, page, _)| (id, page)).collect();
+    let shown: BTreeSet<_> = scan.displayed().map(|(id, page, _)| (id, page)).collect();
     let all_shown = |file: &FileRef| (1..=file.pages).all(|page| shown.contains(&(file.id, page)));
     let files: Vec<&FileRef> = match scan.whole() {
         Some(whole) => {
@@ -127,23 +127,23 @@ fn files_of(scan: &Scan) -> Vec<SetFile> {
     files.into_iter().map(|file| SetFile { file: file.clone(), signatures: signatures(file) }).collect()
 }
 
-fn lack(listed: &DocumentKind, documents: &[SetDocument], way: Way) -> Option<Lack> {
+fn lack(listed: &DocumentKind, documents: &[SetDocument], medium: Medium) -> Option<Missing> {
     let must = match listed.set {
         InSet::AsNeeded => listed.need == DocumentNeed::Required,
         InSet::Required | InSet::WithScan => true,
         InSet::Never => false,
     };
     let own = || documents.iter().filter(|document| document.kind == listed.code);
-    let wants_original = way == Way::Paper && listed.form == catalogue::DocumentForm::Original;
-    let wants_scan = way == Way::Channel || listed.set == InSet::WithScan;
+    let wants_original = medium == Medium::Paper && listed.form == catalogue::DocumentForm::Original;
+    let wants_scan = medium == Medium::Channel || listed.set == InSet::WithScan;
     if !must {
         None
     } else if own().next().is_none() {
-        Some(Lack::Document)
+        Some(Missing::Document)
     } else if wants_original && own().all(|document| document.form != DocumentForm::Original) {
-        Some(Lack::Original)
+        Some(Missing::Original)
     } else if wants_scan && own().all(|document| document.files.is_empty()) {
-        Some(Lack::Scan)
+        Some(Missing::Scan)
     } else {
         None
     }

@@ -15,7 +15,7 @@ use super::{
     Case, Event, Reply, Stamp, Step, StepRecord,
     decide::{done, stamp},
     get,
-    kinds::KindsAsk,
+    kinds::KindsRequest,
     put,
     scans::{self, Scan},
 };
@@ -76,7 +76,7 @@ pub enum Fault {
 
 impl Fault {
     /// Returns the stable name and the Russian and English descriptions.
-    pub const fn words(self) -> (&'static str, &'static str, &'static str) {
+    pub const fn labels(self) -> (&'static str, &'static str, &'static str) {
         match self {
             Self::Malformed => (
                 "malformed",
@@ -124,9 +124,9 @@ impl Fault {
 
 impl Check {
     /// Refuses a signature that is known to be invalid. An unchecked one passes.
-    pub fn expect_not_bad(&self) -> Result<(), Refusal> {
+    pub fn expect_not_invalid(&self) -> Result<(), Refusal> {
         let Self::Invalid(fault) = self else { return Ok(()) };
-        let (name, russian, english) = fault.words();
+        let (name, russian, english) = fault.labels();
         let refusal = refuse(SIGNATURE_INVALID).with("fault", name);
         Err(Refusal {
             text_ru: format!("Подпись не принята: {russian}"),
@@ -192,8 +192,8 @@ pub struct Signed {
 
 /// A single data request that is sent with a valid signature of its statement.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SignedAsk {
-    pub ask: KindsAsk,
+pub struct SignedRequest {
+    pub ask: KindsRequest,
     pub content: FileRef,
     pub signature: FileRef,
     pub holder: Holder,
@@ -201,7 +201,7 @@ pub struct SignedAsk {
 
 /// The result of a node's repeated verification of a signature.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Found {
+pub struct Recheck {
     pub subject: Subject,
     pub content: FileId,
     pub signature: FileId,
@@ -267,7 +267,7 @@ impl Case {
         if signing.signature.media != Media::Signature {
             return Err(refuse(SIGNATURE_EXPECTED).with("found", signing.signature.media.name()));
         }
-        signing.check.expect_not_bad()?;
+        signing.check.expect_not_invalid()?;
         let same = |known: &Signed| {
             (known.signing.subject, known.signing.signature.id, &known.stamp.by)
                 == (signing.subject, signing.signature.id, &context.origin.principal)
@@ -278,19 +278,19 @@ impl Case {
         self.with_signed(done(Vec::new(), Reply::None), signing.clone(), context)
     }
 
-    pub(super) fn ask_signed(
+    pub(super) fn request_signed(
         &self,
-        asked: &SignedAsk,
+        asked: &SignedRequest,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        let SignedAsk { ask, content, signature, holder } = asked.clone();
+        let SignedRequest { ask, content, signature, holder } = asked.clone();
         if ask.kinds.len() != 1 {
             return Err(refuse(FIELD_INVALID).with("requests", "one for each signature"));
         }
         let (subject, check) =
             (Subject::Request(self.root.requests_last + 1), Check::Valid(Box::new(holder)));
         self.with_signed(
-            self.ask_kinds(&ask, context)?,
+            self.request_kinds(&ask, context)?,
             Signing { subject, content, signature, check },
             context,
         )
@@ -319,7 +319,7 @@ impl Case {
 
     /// Records a repeated verification. It is allowed in every state, because signatures are verified years
     /// later.
-    pub(super) fn note_check(&self, found: &Found) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn record_check(&self, found: &Recheck) -> Result<Decision<Self>, Refusal> {
         let meant = |content, signature, stamp: &Stamp| {
             (content, signature, stamp) == (found.content, found.signature, &found.stamp)
         };
@@ -352,7 +352,7 @@ impl Case {
                     .ok_or_else(missing)?
                     .check = found.check.clone();
                 (after != *before)
-                    .then(|| Event::Scanned { what: scans::Done::Checked, scan: Arc::new(after) })
+                    .then(|| Event::Scanned { what: scans::ChangeKind::Checked, scan: Arc::new(after) })
             }
         };
         Ok(done(event.into_iter().collect(), Reply::None))

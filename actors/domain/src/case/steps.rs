@@ -2,9 +2,9 @@
 //! messages follow.
 
 use super::{
-    Advanced, Case, DueDates, Event, INTERAGENCY_MAX, InteragencyRequest, Life, Outcome, Reply, Root,
+    Advanced, Case, DueDates, Event, INTERAGENCY_MAX, InteragencyRequest, Lifecycle, Outcome, Reply, Root,
     STEPS_MAX, State, Step, StepRecord, Stepped, check,
-    deadlines::Place,
+    deadlines::TermContext,
     decide::{done, known, stamp},
     get, life, timers,
 };
@@ -22,7 +22,7 @@ use std::sync::Arc;
 /// The effect of a step on the case.
 #[derive(Default)]
 struct Change {
-    life: Life,
+    life: Lifecycle,
     due: Option<DueDates>,
     request: Option<InteragencyRequest>,
     warnings: Vec<String>,
@@ -45,7 +45,7 @@ impl Case {
         if self.root.steps_last >= STEPS_MAX {
             return Err(refuse(CASE_LIMIT).with("steps", format!("at most {STEPS_MAX}")));
         }
-        let place = self.place(context.catalogue, context.directory)?;
+        let place = self.term_context(context.catalogue, context.directory)?;
         let Change { life, due, request, warnings, recorded } = self.change(step, &place, context)?;
         let to = life.state();
         debug_assert!(possible.contains(&to), "the table does not lead from {from:?} by {step:?} to {to:?}");
@@ -86,10 +86,10 @@ impl Case {
     }
 
     /// Validates the data of a step that the transition table allows, and returns its effect.
-    fn change(&self, step: &Step, place: &Place<'_>, context: &Context<'_>) -> Result<Change, Refusal> {
+    fn change(&self, step: &Step, place: &TermContext<'_>, context: &Context<'_>) -> Result<Change, Refusal> {
         let now_ms = context.now_ms;
         let today = place.date(now_ms);
-        let keep = |life: Life| Change { life, due: self.root.due.clone(), ..Change::default() };
+        let keep = |life: Lifecycle| Change { life, due: self.root.due.clone(), ..Change::default() };
         Ok(match step {
             Step::Accept | Step::AcceptFor(_) => self.accept(place, context)?,
             Step::RequestInteragency { authority, subject } => {
@@ -106,20 +106,20 @@ impl Case {
                     sent_ms: now_ms,
                     answered_ms: None,
                     answer: String::new(),
-                    ways: super::correspondence::Ways::default(),
+                    ways: super::correspondence::Correspondences::default(),
                 };
-                Change { request: Some(request), ..keep(Life::Interagency) }
+                Change { request: Some(request), ..keep(Lifecycle::Interagency) }
             }
             Step::InteragencyAnswered { request, answer } => self.answered(*request, answer, now_ms)?,
             Step::SendToAuthority { register_number } => {
                 expect_len("register_number", register_number, check::LINE_MAX)?;
                 self.expect_satisfied(context)?;
-                keep(Life::AtAuthority { since_ms: now_ms })
+                keep(Lifecycle::AtAuthority { since_ms: now_ms })
             }
             Step::Suspend { reason, term } => {
                 let (suspension, term) = self.suspension(reason, term.as_ref(), today, place)?;
                 let recorded = Some(Step::Suspend { reason: reason.clone(), term });
-                Change { recorded, ..keep(Life::Suspended(suspension)) }
+                Change { recorded, ..keep(Lifecycle::Suspended(suspension)) }
             }
             Step::Resume { note } => {
                 expect_len("note", note, check::TEXT_MAX)?;
@@ -128,12 +128,12 @@ impl Case {
             Step::ReceiveResult { reference, note } => {
                 expect_len("reference", reference, check::LINE_MAX)?;
                 expect_len("note", note, check::TEXT_MAX)?;
-                keep(Life::ResultReceived { reference: reference.clone() })
+                keep(Lifecycle::ResultReceived { reference: reference.clone() })
             }
             Step::ReceiveRefusal { reason, reference } => {
                 check::required("reason", reason, check::TEXT_MAX)?;
                 expect_len("reference", reference, check::LINE_MAX)?;
-                let life = Life::Refused { reason: reason.clone(), reference: reference.clone() };
+                let life = Lifecycle::Refused { reason: reason.clone(), reference: reference.clone() };
                 Change { due: self.due_resumed(place, now_ms)?, ..keep(life) }
             }
             Step::MakeReady { note } => {
@@ -142,7 +142,7 @@ impl Case {
             }
             Step::Issue { received_by, paper_copy: _ } => {
                 check::required("received_by", received_by, check::LINE_MAX)?;
-                keep(Life::Issued {
+                keep(Lifecycle::Issued {
                     at_ms: now_ms,
                     outcome: self.outcome(),
                     received_by: received_by.clone(),
@@ -150,21 +150,21 @@ impl Case {
             }
             Step::Withdraw { reason } => {
                 expect_len("reason", reason, check::TEXT_MAX)?;
-                keep(Life::Withdrawn { reason: reason.clone() })
+                keep(Lifecycle::Withdrawn { reason: reason.clone() })
             }
             Step::RefuseApplication { reason } => {
                 check::required("reason", reason, check::TEXT_MAX)?;
-                keep(Life::Withdrawn { reason: reason.clone() })
+                keep(Lifecycle::Withdrawn { reason: reason.clone() })
             }
             Step::MarkUnclaimed => {
-                if let Life::ReadyForIssue { keep_until: Some(last), .. } = &self.root.life
+                if let Lifecycle::ReadyForIssue { keep_until: Some(last), .. } = &self.root.life
                     && today <= *last
                 {
                     return Err(refuse(STORAGE_NOT_OVER).with("keep_until", last.to_string()));
                 }
-                keep(Life::Unclaimed { since_ms: now_ms, outcome: self.outcome() })
+                keep(Lifecycle::Unclaimed { since_ms: now_ms, outcome: self.outcome() })
             }
-            Step::Archive => keep(Life::Archived { after: self.state() }),
+            Step::Archive => keep(Lifecycle::Archived { after: self.state() }),
             // Unreachable: the transition table never allows this step.
             Step::Recount { .. } => keep(self.root.life.clone()),
         })
@@ -172,7 +172,7 @@ impl Case {
 
     /// Accepts the application. The term starts tomorrow (Civil Code 191). Missing documents only produce
     /// warnings, because the applicant may insist and some documents are obtained by interagency request.
-    fn accept(&self, place: &Place<'_>, context: &Context<'_>) -> Result<Change, Refusal> {
+    fn accept(&self, place: &TermContext<'_>, context: &Context<'_>) -> Result<Change, Refusal> {
         let today = place.date(context.now_ms);
         let deadlines = place.catalogue.service_deadlines(place.service, today, &place.office.region)?;
         let present: Vec<_> = self.documents.iter().map(|(_, document)| document.kind.as_str()).collect();
@@ -185,7 +185,7 @@ impl Case {
             verified: place.service.term_verified(),
         };
         Ok(Change {
-            life: Life::Accepted,
+            life: Lifecycle::Accepted,
             due: Some(due),
             request: None,
             warnings: missing.map(|document| format!("DOCUMENT_MISSING {}", document.code)).collect(),
@@ -213,24 +213,24 @@ impl Case {
         };
         let life = match &self.root.life {
             // An answer never ends a suspension.
-            paused @ Life::Suspended(_) => paused.clone(),
-            _ if self.blocking() > 1 => Life::Interagency,
-            _ => Life::Accepted,
+            paused @ Lifecycle::Suspended(_) => paused.clone(),
+            _ if self.blocking() > 1 => Lifecycle::Interagency,
+            _ => Lifecycle::Accepted,
         };
         Ok(Change { life, due: self.root.due.clone(), request: Some(request), ..Change::default() })
     }
 
     /// Returns the due dates, excluding all suspensions, if the current one ends now.
-    fn due_resumed(&self, place: &Place<'_>, now_ms: i64) -> Result<Option<DueDates>, Refusal> {
-        let (Some(due), Life::Suspended(_)) = (&self.root.due, &self.root.life) else {
+    fn due_resumed(&self, place: &TermContext<'_>, now_ms: i64) -> Result<Option<DueDates>, Refusal> {
+        let (Some(due), Lifecycle::Suspended(_)) = (&self.root.due, &self.root.life) else {
             return Ok(self.root.due.clone());
         };
         let deadlines = self.deadlines(due, Some(place.date(now_ms)), place)?;
         Ok(Some(DueDates { deadlines, ..due.clone() }))
     }
 
-    fn life_resumed(&self, now_ms: i64) -> Life {
-        let Life::Suspended(suspension) = &self.root.life else { return self.root.life.clone() };
+    fn life_resumed(&self, now_ms: i64) -> Lifecycle {
+        let Lifecycle::Suspended(suspension) = &self.root.life else { return self.root.life.clone() };
         match suspension.from {
             State::AtAuthority => {
                 let sent = self
@@ -238,14 +238,14 @@ impl Case {
                     .iter()
                     .rev()
                     .find(|(_, step)| matches!(step.step, Step::SendToAuthority { .. }));
-                Life::AtAuthority { since_ms: sent.map_or(now_ms, |(_, step)| step.stamp.at_ms) }
+                Lifecycle::AtAuthority { since_ms: sent.map_or(now_ms, |(_, step)| step.stamp.at_ms) }
             }
-            State::Interagency if self.blocking() > 0 => Life::Interagency,
-            _ => Life::Accepted,
+            State::Interagency if self.blocking() > 0 => Lifecycle::Interagency,
+            _ => Lifecycle::Accepted,
         }
     }
 
-    fn ready(&self, place: &Place<'_>, context: &Context<'_>) -> Change {
+    fn ready(&self, place: &TermContext<'_>, context: &Context<'_>) -> Change {
         let mut warnings = Vec::new();
         let keep_until = place.service.storage.as_ref().and_then(|storage| {
             match place.last_day(&storage.term, place.date(context.now_ms)) {
@@ -258,25 +258,25 @@ impl Case {
                 }
             }
         });
-        let life = Life::ReadyForIssue { since_ms: context.now_ms, outcome: self.outcome(), keep_until };
+        let life = Lifecycle::ReadyForIssue { since_ms: context.now_ms, outcome: self.outcome(), keep_until };
         Change { life, due: self.root.due.clone(), warnings, ..Change::default() }
     }
 
     fn outcome(&self) -> Outcome {
         match &self.root.life {
-            Life::Refused { .. } => Outcome::Refusal,
-            Life::ReadyForIssue { outcome, .. }
-            | Life::Issued { outcome, .. }
-            | Life::Unclaimed { outcome, .. } => *outcome,
-            Life::Unopened
-            | Life::Draft
-            | Life::Accepted
-            | Life::Interagency
-            | Life::AtAuthority { .. }
-            | Life::Suspended(_)
-            | Life::ResultReceived { .. }
-            | Life::Withdrawn { .. }
-            | Life::Archived { .. } => Outcome::Result,
+            Lifecycle::Refused { .. } => Outcome::Refusal,
+            Lifecycle::ReadyForIssue { outcome, .. }
+            | Lifecycle::Issued { outcome, .. }
+            | Lifecycle::Unclaimed { outcome, .. } => *outcome,
+            Lifecycle::Unopened
+            | Lifecycle::Draft
+            | Lifecycle::Accepted
+            | Lifecycle::Interagency
+            | Lifecycle::AtAuthority { .. }
+            | Lifecycle::Suspended(_)
+            | Lifecycle::ResultReceived { .. }
+            | Lifecycle::Withdrawn { .. }
+            | Lifecycle::Archived { .. } => Outcome::Result,
         }
     }
 }

@@ -4,7 +4,9 @@
 //! it, and changes only the difference. When a timer fires, it sets a marker on the case, and a marker that
 //! is set needs no timer.
 
-use super::{Case, Event, Life, Mark, Reply, Root, deadlines::Place, decide::done, outbound::BODIES_TIMER};
+use super::{
+    Case, Event, Lifecycle, Marker, Reply, Root, deadlines::TermContext, decide::done, outbound::BODIES_TIMER,
+};
 use crate::{
     entity::{Context, Decision, Refusal, TimerChange},
     refusal::{TIMER_UNKNOWN, refuse},
@@ -20,49 +22,50 @@ const NEAR_DAYS: i32 = 3;
 const NEAR_HOUR: i8 = 8;
 
 /// Returns the last day of the term that a marker refers to, if the case has that term.
-fn last_day(root: &Root, mark: Mark) -> Option<Date> {
-    match (mark, &root.life) {
-        (Mark::DeadlineNear | Mark::DeadlinePassed, _) => {
+fn last_day(root: &Root, marker: Marker) -> Option<Date> {
+    match (marker, &root.life) {
+        (Marker::DeadlineNear | Marker::DeadlinePassed, _) => {
             root.due.as_ref().map(|due| due.deadlines.ready.date)
         }
-        (Mark::SuspensionOver, Life::Suspended(suspension)) => suspension.until,
-        (Mark::StorageOver, Life::ReadyForIssue { keep_until, .. }) => *keep_until,
-        (Mark::SuspensionOver | Mark::StorageOver, _) => None,
+        (Marker::SuspensionOver, Lifecycle::Suspended(suspension)) => suspension.until,
+        (Marker::StorageOver, Lifecycle::ReadyForIssue { keep_until, .. }) => *keep_until,
+        (Marker::SuspensionOver | Marker::StorageOver, _) => None,
     }
 }
 
 /// Returns when a marker is due for a term that ends on `last`.
-fn moment(mark: Mark, last: Date, place: &Place<'_>) -> i64 {
-    let (day, hour) = match mark {
-        Mark::DeadlineNear => {
+fn moment(marker: Marker, last: Date, place: &TermContext<'_>) -> i64 {
+    let (day, hour) = match marker {
+        Marker::DeadlineNear => {
             let day = plus_days(last, -NEAR_DAYS);
             // Without that year's calendar, use the unadjusted day.
             (place.catalogue.last_working_day(day, &place.office.region).unwrap_or(day), NEAR_HOUR)
         }
-        Mark::DeadlinePassed | Mark::SuspensionOver | Mark::StorageOver => (plus_days(last, 1), 0),
+        Marker::DeadlinePassed | Marker::SuspensionOver | Marker::StorageOver => (plus_days(last, 1), 0),
     };
     local_hour_ms(day, hour, place.office.utc_offset_minutes)
 }
 
 /// Returns the last day that a marker's timer must watch. Returns `None` if the marker is already set, or its
 /// term is suspended or finished.
-fn watched(root: &Root, mark: Mark) -> Option<Date> {
-    let runs = !matches!(mark, Mark::DeadlineNear | Mark::DeadlinePassed) || root.life.state().term_runs();
-    last_day(root, mark).filter(|_| runs && root.marks.get(mark).is_none())
+fn watched(root: &Root, marker: Marker) -> Option<Date> {
+    let runs =
+        !matches!(marker, Marker::DeadlineNear | Marker::DeadlinePassed) || root.life.state().term_runs();
+    last_day(root, marker).filter(|_| runs && root.marks.get(marker).is_none())
 }
 
 /// Returns the timers that a case with this root needs, with their due times.
-pub(super) fn wanted(root: &Root, place: &Place<'_>) -> BTreeMap<Mark, i64> {
-    let watched = Mark::ALL.into_iter().filter_map(|mark| Some((mark, watched(root, mark)?)));
-    watched.map(|(mark, last)| (mark, moment(mark, last, place))).collect()
+pub(super) fn wanted(root: &Root, place: &TermContext<'_>) -> BTreeMap<Marker, i64> {
+    let watched = Marker::ALL.into_iter().filter_map(|marker| Some((marker, watched(root, marker)?)));
+    watched.map(|(marker, last)| (marker, moment(marker, last, place))).collect()
 }
 
 /// Returns the timer changes that turn `before` into `after`.
-pub(super) fn changes(before: &BTreeMap<Mark, i64>, after: &BTreeMap<Mark, i64>) -> Vec<TimerChange> {
+pub(super) fn changes(before: &BTreeMap<Marker, i64>, after: &BTreeMap<Marker, i64>) -> Vec<TimerChange> {
     let mut changes = Vec::new();
-    for mark in Mark::ALL {
-        let name = || mark.timer().to_owned();
-        match (before.get(&mark), after.get(&mark)) {
+    for marker in Marker::ALL {
+        let name = || marker.timer().to_owned();
+        match (before.get(&marker), after.get(&marker)) {
             (one, Some(due_ms)) if one != Some(due_ms) => {
                 changes.push(TimerChange::Set { name: name(), due_ms: *due_ms });
             }
@@ -74,14 +77,14 @@ pub(super) fn changes(before: &BTreeMap<Mark, i64>, after: &BTreeMap<Mark, i64>)
 }
 
 /// Clears and returns the markers that no longer apply after a step.
-pub(super) fn clear_outdated(root: &mut Root, now_ms: i64, place: &Place<'_>) -> Vec<Mark> {
-    let holds = |mark| match last_day(root, mark) {
-        Some(last) => now_ms >= moment(mark, last, place),
-        None => mark != Mark::SuspensionOver,
+pub(super) fn clear_outdated(root: &mut Root, now_ms: i64, place: &TermContext<'_>) -> Vec<Marker> {
+    let holds = |marker| match last_day(root, marker) {
+        Some(last) => now_ms >= moment(marker, last, place),
+        None => marker != Marker::SuspensionOver,
     };
-    let set = Mark::ALL.into_iter().filter(|mark| root.marks.get(*mark).is_some());
-    let gone: Vec<_> = set.filter(|mark| !holds(*mark)).collect();
-    gone.iter().for_each(|mark| *root.marks.get_mut(*mark) = None);
+    let set = Marker::ALL.into_iter().filter(|marker| root.marks.get(*marker).is_some());
+    let gone: Vec<_> = set.filter(|marker| !holds(*marker)).collect();
+    gone.iter().for_each(|marker| *root.marks.get_mut(*marker) = None);
     gone
 }
 
@@ -93,10 +96,10 @@ impl Case {
         if timer == super::notices::TIMER {
             return self.notice_round(context);
         }
-        let mark = Mark::ALL.into_iter().find(|mark| mark.timer() == timer);
-        let mark = mark.ok_or_else(|| refuse(TIMER_UNKNOWN).with("timer", timer))?;
+        let marker = Marker::ALL.into_iter().find(|marker| marker.timer() == timer);
+        let marker = marker.ok_or_else(|| refuse(TIMER_UNKNOWN).with("timer", timer))?;
         // A step decided just before may have made the timer obsolete.
-        let event = watched(&self.root, mark).map(|_| Event::Marked { mark });
+        let event = watched(&self.root, marker).map(|_| Event::Marked { mark: marker });
         Ok(done(event.into_iter().collect(), Reply::None))
     }
 }

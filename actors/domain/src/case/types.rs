@@ -6,10 +6,10 @@
 //! in its event's bytes and a commit stores them once.
 
 use super::{
-    exchanges::{AskBody, Asking, CaseLetter, Dealt, Exchange},
+    exchanges::{CaseInbound, Exchange, ExchangeUpdate, RequestBody, RequestGroup},
     handover::{Dispatch, Handover, HandoverEvent},
-    inbox::Verdict,
-    life::{Life, State, Step},
+    inbox::ReviewResult,
+    life::{Lifecycle, State, Step},
     notices::{Addresses, Choice, Notice, Noticed},
     prints::{Print, Sheet},
     scans::{self, Scan},
@@ -71,7 +71,7 @@ pub enum Command {
     /// order (R-C11).
     Ask {
         code: String,
-        bodies: Vec<AskBody>,
+        bodies: Vec<RequestBody>,
     },
     /// Stops waiting for a request group, which then fails.
     GiveUpAsk {
@@ -92,12 +92,12 @@ pub enum Command {
     /// Records an interagency request or its answer, with how it was delivered (R-C19).
     Correspond {
         step: Step,
-        way: Box<super::correspondence::Way>,
+        way: Box<super::correspondence::Correspondence>,
     },
     /// Sends the case's document set to the authority through a channel.
     SendSet(Box<Dispatch>),
     /// Responds to an application in the office's inbox without accepting it.
-    Review(Verdict),
+    Review(ReviewResult),
     /// Records a form that a node has rendered and stored. With `once`, a form that was printed before is not
     /// recorded again.
     RecordPrint {
@@ -112,13 +112,13 @@ pub enum Command {
     /// Sets the addresses at which the applicant is notified about the case (R-C18).
     ChooseNotices(Box<Addresses>),
     /// Requests data of the kinds that installed modules provide (R-C5).
-    AskKinds(Box<super::kinds::KindsAsk>),
+    AskKinds(Box<super::kinds::KindsRequest>),
     /// Records an officer's signature of a decision or a request (R-C14).
     SignStatement(Box<super::signatures::Signing>),
     /// Records the repeated verification of a signature. Issued by nodes.
-    NoteCheck(Box<super::signatures::Found>),
+    NoteCheck(Box<super::signatures::Recheck>),
     /// Requests one kind of data, with the officer's signature of the request.
-    AskSigned(Box<super::signatures::SignedAsk>),
+    AskSigned(Box<super::signatures::SignedRequest>),
 }
 
 // The case itself decides which documents and steps a portal or connector may change.
@@ -142,9 +142,9 @@ rows! { Command {
         &["/okno.v1.CorrespondenceService/RecordRequest", "/okno.v1.CorrespondenceService/RecordAnswer"],
         OPERATOR,
     )
-    .since(level::PAPERS),
-    Self::SendSet(_) => completes(&["/okno.v1.HandoverService/SendDocumentSet"], OPERATOR).since(level::PAPERS),
-    Self::Review(_) => completes(&["/okno.v1.HandoverService/ReviewApplication"], OPERATOR).since(level::PAPERS),
+    .since(level::DOCUMENTS),
+    Self::SendSet(_) => completes(&["/okno.v1.HandoverService/SendDocumentSet"], OPERATOR).since(level::DOCUMENTS),
+    Self::Review(_) => completes(&["/okno.v1.HandoverService/ReviewApplication"], OPERATOR).since(level::DOCUMENTS),
     // This counts as new work, because a hundred thousand cases may need it at once.
     Self::Recount => begins(&[], NODE).since(level::CALENDARS),
     // These count as completion, because the files are already stored.
@@ -158,18 +158,18 @@ rows! { Command {
         ],
         APPLICANT,
     )
-    .since(level::PAPERS),
+    .since(level::DOCUMENTS),
     Self::RecordPrint { .. } => completes(
         &["/okno.v1.FormService/PrintCaseForm", "/okno.v1.DeskService/PrintPaymentDocument"],
         OPERATOR,
     )
-    .since(level::PAPERS),
+    .since(level::DOCUMENTS),
     Self::AttachSigned { .. } =>
-        completes(&["/okno.v1.FormService/AttachSignedSheet"], OPERATOR).since(level::PAPERS),
+        completes(&["/okno.v1.FormService/AttachSignedSheet"], OPERATOR).since(level::DOCUMENTS),
     Self::SignStatement(_) => completes(&["/okno.v1.SignatureService/SignStatement"], OPERATOR).since(level::STATE),
     Self::AskSigned(_) => completes(&["/okno.v1.SignatureService/AskSigned"], OPERATOR).since(level::STATE),
     Self::NoteCheck(_) => completes(&[], NODE).since(level::STATE),
-    Self::ChooseNotices(_) => completes(&["/okno.v1.NoticeService/ChooseNotices"], APPLICANT).since(level::PAPERS),
+    Self::ChooseNotices(_) => completes(&["/okno.v1.NoticeService/ChooseNotices"], APPLICANT).since(level::DOCUMENTS),
 } }
 
 /// The data with which a case is opened. The command and its event share it.
@@ -259,7 +259,7 @@ pub struct InteragencyRequest {
     pub answered_ms: Option<i64>,
     pub answer: String,
     #[serde(with = "Since::<6>")]
-    pub ways: super::correspondence::Ways,
+    pub ways: super::correspondence::Correspondences,
 }
 
 /// The record of a step that was taken. The opening is not a step; see [`Root::opened`].
@@ -293,7 +293,7 @@ pub struct DueDates {
 
 /// The markers that deadline timers have set on a case. Each holds the time at which it was set.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Marks {
+pub struct Markers {
     pub deadline_near_ms: Option<i64>,
     pub deadline_passed_ms: Option<i64>,
     /// Set when a suspension's term ended and nobody resumed the case.
@@ -302,16 +302,16 @@ pub struct Marks {
     pub storage_over_ms: Option<i64>,
 }
 
-/// Identifies one of the deadline markers in [`Marks`].
+/// Identifies one of the deadline markers in [`Markers`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Mark {
+pub enum Marker {
     DeadlineNear,
     DeadlinePassed,
     SuspensionOver,
     StorageOver,
 }
 
-impl Mark {
+impl Marker {
     pub const ALL: [Self; 4] =
         [Self::DeadlineNear, Self::DeadlinePassed, Self::SuspensionOver, Self::StorageOver];
 
@@ -351,21 +351,21 @@ pub enum Event {
     },
     Stepped(Box<Stepped>),
     Marked {
-        mark: Mark,
+        mark: Marker,
     },
     TicketAnswered {
         answer: LinkAnswer,
     },
     OfficerSet(Arc<Assignment>),
     /// A request group was created.
-    Asked(Box<Dealt>),
+    Asked(Box<ExchangeUpdate>),
     /// A channel reported progress or an answer, or a request group was abandoned.
-    Exchanged(Box<Dealt>),
-    LetterTaken(Arc<CaseLetter>),
+    Exchanged(Box<ExchangeUpdate>),
+    LetterTaken(Arc<CaseInbound>),
     /// Bodies were deleted. Holds the affected exchanges and inbound messages in their new state.
     BodiesForgotten {
         exchanges: Vec<Arc<Exchange>>,
-        letters: Vec<Arc<CaseLetter>>,
+        letters: Vec<Arc<CaseInbound>>,
     },
     NumberGiven(CaseNumber),
     /// The case is indexed by names, telephone numbers and officer from now on; see `listing`.
@@ -379,7 +379,7 @@ pub enum Event {
     TimersSet,
     /// A document's scan changed. Holds its new state.
     Scanned {
-        what: scans::Done,
+        what: scans::ChangeKind,
         scan: Arc<Scan>,
     },
     /// A scan was removed together with its document.
@@ -426,13 +426,13 @@ pub struct Opened {
 pub struct Stepped {
     pub record: Arc<StepRecord>,
     /// The life cycle state after the step.
-    pub life: Life,
+    pub life: Lifecycle,
     /// The due dates after the step.
     pub due: Option<DueDates>,
     /// The interagency request that the step made or answered.
     pub request: Option<Arc<InteragencyRequest>>,
     /// The markers that no longer apply.
-    pub cleared: Vec<Mark>,
+    pub cleared: Vec<Marker>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -491,14 +491,14 @@ pub struct Advanced {
 pub struct Root {
     pub office: String,
     pub service: String,
-    pub life: Life,
+    pub life: Lifecycle,
     /// The stamp of the opening, or `None` if the case is not opened.
     pub opened: Option<Stamp>,
     pub changed_ms: i64,
     pub applicant_keys: Vec<ApplicantKey>,
     pub ticket: Option<TicketLink>,
     pub due: Option<DueDates>,
-    pub marks: Marks,
+    pub marks: Markers,
     pub details: Details,
     pub warnings: Vec<String>,
     /// The last document number assigned. Like request and step numbers, it is never reused.
@@ -535,9 +535,9 @@ pub enum Part {
     Request(Arc<InteragencyRequest>),
     Step(Arc<StepRecord>),
     Officer(Arc<Assignment>),
-    Asking(Arc<Asking>),
+    Asking(Arc<RequestGroup>),
     Exchange(Arc<Exchange>),
-    Letter(Arc<CaseLetter>),
+    Letter(Arc<CaseInbound>),
     /// The officer part of an indexed case. It holds `None` until the officer is known.
     Listed(Option<Arc<Assignment>>),
     /// A document's scan, named e.g. `scan:0001` after the document's number.

@@ -85,7 +85,7 @@ pub struct Pause {
 }
 
 /// A SHA-256 of the inputs that all deadlines share: the calendars, and each office's region and UTC offset.
-pub type DaysBasis = [u8; 32];
+pub type DeadlineBasis = [u8; 32];
 
 /// The type of a day in a production calendar.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,7 +99,7 @@ pub enum DayType {
 impl Calendar {
     /// Returns the day's type if this calendar lists it explicitly. A regional calendar lists only its
     /// additions.
-    pub(crate) fn says(&self, date: Date) -> Option<DayType> {
+    pub(crate) fn listed_type(&self, date: Date) -> Option<DayType> {
         if self.holidays.iter().any(|holiday| holiday.date == date)
             || self.moved.iter().any(|moved| moved.to == date)
         {
@@ -119,7 +119,7 @@ impl Calendar {
         let (mut working, mut short, mut off) = (0, 0, 0);
         let mut day = Date::new(self.year, 1, 1).ok();
         while let Some(date) = day.filter(|date| date.year() == self.year) {
-            match self.says(date).unwrap_or_else(|| by_weekday(date)) {
+            match self.listed_type(date).unwrap_or_else(|| by_weekday(date)) {
                 DayType::Working => working += 1,
                 DayType::Short => {
                     working += 1;
@@ -148,10 +148,10 @@ fn by_weekday(date: Date) -> DayType {
 
 /// Collects the notes of the provisional calendars used in a calculation.
 #[derive(Default)]
-struct Marks(Vec<String>);
+struct ProvisionalNotes(Vec<String>);
 
-impl Marks {
-    fn meet(&mut self, calendar: &Calendar) {
+impl ProvisionalNotes {
+    fn add(&mut self, calendar: &Calendar) {
         if let Some(reason) = &calendar.provisional
             && !self.0.contains(reason)
         {
@@ -159,7 +159,7 @@ impl Marks {
         }
     }
 
-    fn into_mark(self) -> Option<String> {
+    fn into_note(self) -> Option<String> {
         if self.0.is_empty() { None } else { Some(self.0.join("; ")) }
     }
 }
@@ -172,7 +172,7 @@ impl Catalogue {
     /// Returns the type of a day in a region, or nationwide if `region` is empty. A regional calendar
     /// overrides the national one.
     pub fn day_type(&self, date: Date, region: &str) -> Result<DayType, CatalogueError> {
-        self.day_marked(date, region, &mut Marks::default())
+        self.day_type_noting(date, region, &mut ProvisionalNotes::default())
     }
 
     pub fn is_working_day(&self, date: Date, region: &str) -> Result<bool, CatalogueError> {
@@ -181,16 +181,16 @@ impl Catalogue {
 
     /// Returns the last day of a term triggered by an event on `start`.
     pub fn deadline(&self, term: &Term, start: Date, region: &str) -> Result<Deadline, CatalogueError> {
-        let mut marks = Marks::default();
-        let date = self.term_end(term, start, region, &mut marks)?;
-        Ok(Deadline { date, provisional: marks.into_mark() })
+        let mut notes = ProvisionalNotes::default();
+        let date = self.term_end(term, start, region, &mut notes)?;
+        Ok(Deadline { date, provisional: notes.into_note() })
     }
 
     /// Returns `date` if it is a working day, or else the next working day (Civil Code 193).
     pub fn next_working_day(&self, date: Date, region: &str) -> Result<Deadline, CatalogueError> {
-        let mut marks = Marks::default();
-        let date = self.roll(date, region, &mut marks)?;
-        Ok(Deadline { date, provisional: marks.into_mark() })
+        let mut notes = ProvisionalNotes::default();
+        let date = self.roll(date, region, &mut notes)?;
+        Ok(Deadline { date, provisional: notes.into_note() })
     }
 
     /// Returns `date` if it is a working day, or else the previous working day.
@@ -224,18 +224,18 @@ impl Catalogue {
         pauses: &[Pause],
         region: &str,
     ) -> Result<ServiceDeadlines, CatalogueError> {
-        let mut marks = Marks::default();
+        let mut notes = ProvisionalNotes::default();
         let (mut from, mut left) = (start, terms.execution);
         for pause in pauses.iter().filter(|pause| pause.resumed > pause.since) {
-            if pause.since > self.term_end(&left, from, region, &mut Marks::default())? {
+            if pause.since > self.term_end(&left, from, region, &mut ProvisionalNotes::default())? {
                 break;
             }
-            let gone = self.count(left.kind, from, pause.since, region, &mut marks)?;
+            let gone = self.count(left.kind, from, pause.since, region, &mut notes)?;
             left.days = left.days.saturating_sub(gone);
             from = pause.resumed;
         }
-        let date = self.term_end(&left, from, region, &mut marks)?;
-        self.with_delivery(&terms.delivery, Deadline { date, provisional: marks.into_mark() }, region)
+        let date = self.term_end(&left, from, region, &mut notes)?;
+        self.with_delivery(&terms.delivery, Deadline { date, provisional: notes.into_note() }, region)
     }
 
     /// Returns the deadlines after a suspension for a case whose terms were not recorded. The execution days
@@ -258,7 +258,7 @@ impl Catalogue {
 
     /// Returns the digest of the inputs that all deadlines share. If it changes, deadlines must be
     /// recalculated.
-    pub fn days_basis(&self, directory: &Directory) -> DaysBasis {
+    pub fn deadline_basis(&self, directory: &Directory) -> DeadlineBasis {
         let mut hasher = Sha256::new();
         self.calendars().for_each(|calendar| hasher.update(format!("{calendar:?}\n")));
         for office in directory.offices() {
@@ -275,7 +275,7 @@ impl Catalogue {
         to: Date,
         region: &str,
     ) -> Result<u16, CatalogueError> {
-        self.count(kind, from, to, region, &mut Marks::default())
+        self.count(kind, from, to, region, &mut ProvisionalNotes::default())
     }
 
     fn count(
@@ -284,13 +284,14 @@ impl Catalogue {
         from: Date,
         to: Date,
         region: &str,
-        marks: &mut Marks,
+        notes: &mut ProvisionalNotes,
     ) -> Result<u16, CatalogueError> {
         let mut count = 0_u16;
         let mut date = from;
         while date < to {
             date = tomorrow(date)?;
-            let counts = kind == DayKind::Calendar || self.day_marked(date, region, marks)? != DayType::Off;
+            let counts =
+                kind == DayKind::Calendar || self.day_type_noting(date, region, notes)? != DayType::Off;
             count = count.checked_add(u16::from(counts)).ok_or(CatalogueError::OutOfRange { near: date })?;
         }
         Ok(count)
@@ -321,7 +322,7 @@ impl Catalogue {
         term: &Term,
         start: Date,
         region: &str,
-        marks: &mut Marks,
+        notes: &mut ProvisionalNotes,
     ) -> Result<Date, CatalogueError> {
         if term.days > TERM_DAYS_MAX {
             return Err(CatalogueError::OutOfRange { near: start });
@@ -335,17 +336,17 @@ impl Catalogue {
             }
             DayKind::Working => {
                 for _ in 0..term.days {
-                    date = self.roll(tomorrow(date)?, region, marks)?;
+                    date = self.roll(tomorrow(date)?, region, notes)?;
                 }
             }
         }
-        self.roll(date, region, marks)
+        self.roll(date, region, notes)
     }
 
-    fn roll(&self, from: Date, region: &str, marks: &mut Marks) -> Result<Date, CatalogueError> {
+    fn roll(&self, from: Date, region: &str, notes: &mut ProvisionalNotes) -> Result<Date, CatalogueError> {
         let mut date = from;
         for _ in 0..DAYS_OFF_RUN_MAX {
-            if self.day_marked(date, region, marks)? != DayType::Off {
+            if self.day_type_noting(date, region, notes)? != DayType::Off {
                 return Ok(date);
             }
             date = tomorrow(date)?;
@@ -353,11 +354,16 @@ impl Catalogue {
         Err(CatalogueError::OutOfRange { near: from })
     }
 
-    fn day_marked(&self, date: Date, region: &str, marks: &mut Marks) -> Result<DayType, CatalogueError> {
+    fn day_type_noting(
+        &self,
+        date: Date,
+        region: &str,
+        notes: &mut ProvisionalNotes,
+    ) -> Result<DayType, CatalogueError> {
         let year = date.year();
         let country =
             self.calendar(year, "").ok_or(CatalogueError::YearMissing { year, region: String::new() })?;
-        marks.meet(country);
+        notes.add(country);
         let regional = match self.calendar(year, region) {
             Some(calendar) => Some(calendar),
             None if self.has_calendars_of(region) => {
@@ -366,9 +372,9 @@ impl Catalogue {
             None => None,
         };
         let own = regional.and_then(|calendar| {
-            marks.meet(calendar);
-            calendar.says(date)
+            notes.add(calendar);
+            calendar.listed_type(date)
         });
-        Ok(own.or_else(|| country.says(date)).unwrap_or_else(|| by_weekday(date)))
+        Ok(own.or_else(|| country.listed_type(date)).unwrap_or_else(|| by_weekday(date)))
     }
 }

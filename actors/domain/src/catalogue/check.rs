@@ -6,7 +6,7 @@ use super::{
     calendar::TERM_DAYS_MAX,
     entity::{Catalogue, Load},
     model::{Authority, Calendar, Service, Source, Term, Text},
-    process::{ASKS_MAX, AskOrder, IN_TURN_MAX, Process, REQUESTS_MAX, Wait},
+    process::{GROUPS_MAX, Process, REQUESTS_MAX, SEQUENTIAL_MAX, SendOrder, Wait},
 };
 use crate::{entity::Refusal, queue::Purpose, refusal::refuse};
 use jiff::civil::{Date, Weekday, date};
@@ -41,22 +41,22 @@ pub struct Problem {
 
 impl Problem {
     /// Formats the problem's location as `file:line key`, omitting the unknown parts.
-    pub fn place(&self) -> String {
-        let mut place = self.file.clone();
+    pub fn location(&self) -> String {
+        let mut location = self.file.clone();
         if let Some(line) = self.line {
-            place.push_str(&format!(":{line}"));
+            location.push_str(&format!(":{line}"));
         }
-        if !place.is_empty() && !self.key.is_empty() {
-            place.push(' ');
+        if !location.is_empty() && !self.key.is_empty() {
+            location.push(' ');
         }
-        place.push_str(&self.key);
-        place
+        location.push_str(&self.key);
+        location
     }
 }
 
 impl fmt::Display for Problem {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: expected {}, found {}", self.place(), self.expected, self.found)
+        write!(f, "{}: expected {}, found {}", self.location(), self.expected, self.found)
     }
 }
 
@@ -64,12 +64,12 @@ impl fmt::Display for Problem {
 pub fn refusal(problems: &[Problem]) -> Refusal {
     let mut refusal = refuse(CATALOGUE_INVALID);
     for problem in problems.iter().take(PROBLEMS_MAX) {
-        let told = format!("expected {}, found {}", problem.expected, problem.found);
-        refusal.details.entry(problem.place()).or_insert(told);
+        let detail = format!("expected {}, found {}", problem.expected, problem.found);
+        refusal.details.entry(problem.location()).or_insert(detail);
     }
     if let Some(first) = problems.first() {
-        let (count, place) = (problems.len(), first.place());
-        refusal.text_ru = format!("Каталог не загружен, ошибок: {count}. Первая — {place}");
+        let (count, location) = (problems.len(), first.location());
+        refusal.text_ru = format!("Каталог не загружен, ошибок: {count}. Первая — {location}");
         refusal.text_en = format!("The catalogue was not loaded, errors: {count}. The first: {first}");
     }
     refusal
@@ -77,12 +77,12 @@ pub fn refusal(problems: &[Problem]) -> Refusal {
 
 /// Collects problems under a key prefix.
 #[derive(Default)]
-struct Finder {
+struct Checker {
     prefix: String,
     problems: Vec<Problem>,
 }
 
-impl Finder {
+impl Checker {
     fn at(&mut self, key: &str, expected: impl Into<String>, found: impl fmt::Display) {
         let key = match (self.prefix.as_str(), key) {
             (prefix, "") => prefix.to_owned(),
@@ -113,7 +113,7 @@ impl Finder {
             self.at(
                 key,
                 format!("a text of 1 to {TEXT_MAX} characters without control characters"),
-                shown(text),
+                quoted(text),
             );
         }
     }
@@ -126,7 +126,7 @@ impl Finder {
     fn code(&mut self, key: &str, code: &str) {
         let legal = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '.' | '-' | '_');
         if code.is_empty() || code.len() > CODE_MAX || !code.chars().all(legal) {
-            self.at(key, format!("a code of 1 to {CODE_MAX} of a-z, 0-9, '.', '-', '_'"), shown(code));
+            self.at(key, format!("a code of 1 to {CODE_MAX} of a-z, 0-9, '.', '-', '_'"), quoted(code));
         }
     }
 
@@ -157,14 +157,14 @@ impl Finder {
         let mut seen = BTreeSet::new();
         for (key, code) in codes {
             if !seen.insert(code) {
-                self.at(&key, format!("a {what} named once"), shown(code));
+                self.at(&key, format!("a {what} named once"), quoted(code));
             }
         }
     }
 }
 
 /// Quotes and truncates a value for an error message.
-pub(super) fn shown(text: &str) -> String {
+pub(super) fn quoted(text: &str) -> String {
     const SHOWN_MAX: usize = 60;
     let cut: String = text.chars().take(SHOWN_MAX).collect();
     if cut.len() < text.len() { format!("{cut:?}…") } else { format!("{cut:?}") }
@@ -172,151 +172,151 @@ pub(super) fn shown(text: &str) -> String {
 
 /// Returns all problems of applying `load` on top of the catalogue `present`.
 pub fn load(load: &Load, present: &Catalogue) -> Vec<Problem> {
-    let mut find = Finder::default();
+    let mut checker = Checker::default();
     for (kind, count) in [
         ("authority", load.authorities.len()),
         ("service", load.services.len()),
         ("calendar", load.calendars.len()),
     ] {
         if count > RECORDS_MAX {
-            find.at(kind, format!("at most {RECORDS_MAX} records in one load"), count);
+            checker.at(kind, format!("at most {RECORDS_MAX} records in one load"), count);
         }
     }
-    if !find.problems.is_empty() {
-        return find.problems;
+    if !checker.problems.is_empty() {
+        return checker.problems;
     }
     for (n, authority) in load.authorities.iter().enumerate() {
-        find.under(format!("authority[{n}]"), |find| check_authority(find, authority));
+        checker.under(format!("authority[{n}]"), |checker| check_authority(checker, authority));
     }
     for (n, service) in load.services.iter().enumerate() {
-        find.under(format!("service[{n}]"), |find| {
-            check_service(find, service, present);
+        checker.under(format!("service[{n}]"), |checker| {
+            check_service(checker, service, present);
             let known = load.authorities.iter().any(|authority| authority.code == service.authority)
                 || present.authority(&service.authority).is_some();
             if !known {
-                find.at(
+                checker.at(
                     "authority",
                     "the code of an authority of this load or of the catalogue",
-                    shown(&service.authority),
+                    quoted(&service.authority),
                 );
             }
         });
     }
     for (n, calendar) in load.calendars.iter().enumerate() {
-        find.under(format!("calendar[{n}]"), |find| {
-            check_calendar(find, calendar);
+        checker.under(format!("calendar[{n}]"), |checker| {
+            check_calendar(checker, calendar);
             let country = calendar.region.is_empty()
                 || load.calendars.iter().any(|other| other.region.is_empty() && other.year == calendar.year)
                 || present.calendar(calendar.year, "").is_some();
             if !country {
-                find.at("year", "a year the whole country has a calendar for", calendar.year);
+                checker.at("year", "a year the whole country has a calendar for", calendar.year);
             }
         });
     }
     let name = |kind: &str, n: usize| format!("{kind}[{n}].code");
-    find.unique(
+    checker.unique(
         "authority",
         load.authorities.iter().enumerate().map(|(n, a)| (name("authority", n), a.code.as_str())),
     );
-    find.unique(
+    checker.unique(
         "service",
         load.services.iter().enumerate().map(|(n, s)| (name("service", n), s.code.as_str())),
     );
     let mut keys = BTreeSet::new();
     for (n, calendar) in load.calendars.iter().enumerate() {
         if !keys.insert(calendar.key()) {
-            find.at(&format!("calendar[{n}].year"), "one calendar for a year and region", calendar.key());
+            checker.at(&format!("calendar[{n}].year"), "one calendar for a year and region", calendar.key());
         }
     }
-    find.problems
+    checker.problems
 }
 
-fn check_authority(find: &mut Finder, authority: &Authority) {
-    find.code("code", &authority.code);
-    find.texts("name", &authority.name);
-    find.texts("short", &authority.short);
+fn check_authority(checker: &mut Checker, authority: &Authority) {
+    checker.code("code", &authority.code);
+    checker.texts("name", &authority.name);
+    checker.texts("short", &authority.short);
 }
 
-fn check_service(find: &mut Finder, service: &Service, present: &Catalogue) {
-    find.code("code", &service.code);
-    find.texts("name", &service.name);
-    find.code("authority", &service.authority);
+fn check_service(checker: &mut Checker, service: &Service, present: &Catalogue) {
+    checker.code("code", &service.code);
+    checker.texts("name", &service.name);
+    checker.code("authority", &service.authority);
     let mut letters = service.group.chars();
     if !matches!((letters.next(), letters.next()), (Some('А'..='Я'), None)) {
-        find.at("group", "one upper-case Russian letter", shown(&service.group));
+        checker.at("group", "one upper-case Russian letter", quoted(&service.group));
     }
     // A service that had a reserved prefix before those were refused may be reloaded unchanged.
-    let stands = || present.service(&service.code).is_some_and(|known| known.group == service.group);
-    if service.group.chars().any(Purpose::has_letter) && !stands() {
-        find.at("group", Purpose::OTHER_LETTERS, shown(&service.group));
+    let unchanged = || present.service(&service.code).is_some_and(|known| known.group == service.group);
+    if service.group.chars().any(Purpose::has_prefix) && !unchanged() {
+        checker.at("group", Purpose::OTHER_PREFIXES, quoted(&service.group));
     }
-    find.term("execution", &service.execution);
-    find.term("delivery", &service.delivery);
-    find.source("source", &service.source);
-    find.source("delivery.source", &service.delivery_source);
+    checker.term("execution", &service.execution);
+    checker.term("delivery", &service.delivery);
+    checker.source("source", &service.source);
+    checker.source("delivery.source", &service.delivery_source);
     if service.receivers.is_empty() {
-        find.at("receivers", "at least one kind of applicant", "none");
+        checker.at("receivers", "at least one kind of applicant", "none");
     }
     let distinct: BTreeSet<_> = service.receivers.iter().collect();
     if distinct.len() != service.receivers.len() {
-        find.at("receivers", "each kind of applicant once", "one twice");
+        checker.at("receivers", "each kind of applicant once", "one twice");
     }
-    find.list("documents", service.documents.len());
-    find.list("suspensions", service.suspensions.len());
+    checker.list("documents", service.documents.len());
+    checker.list("suspensions", service.suspensions.len());
     if service.documents.is_empty() {
-        find.at("documents", "at least one document", "none");
+        checker.at("documents", "at least one document", "none");
     }
     for (n, document) in service.documents.iter().enumerate() {
-        find.code(&format!("documents[{n}].code"), &document.code);
-        find.texts(&format!("documents[{n}].name"), &document.name);
+        checker.code(&format!("documents[{n}].code"), &document.code);
+        checker.texts(&format!("documents[{n}].name"), &document.name);
     }
-    find.source("documents_source", &service.documents_source);
+    checker.source("documents_source", &service.documents_source);
     for (n, reason) in service.suspensions.iter().enumerate() {
-        find.code(&format!("suspensions[{n}].code"), &reason.code);
-        find.texts(&format!("suspensions[{n}].name"), &reason.name);
+        checker.code(&format!("suspensions[{n}].code"), &reason.code);
+        checker.texts(&format!("suspensions[{n}].name"), &reason.name);
         if let Some(longest) = &reason.longest {
-            find.term(&format!("suspensions[{n}].longest"), longest);
+            checker.term(&format!("suspensions[{n}].longest"), longest);
             if longest.days == 0 {
-                find.at(&format!("suspensions[{n}].longest.days"), "at least 1, or no `longest`", 0);
+                checker.at(&format!("suspensions[{n}].longest.days"), "at least 1, or no `longest`", 0);
             }
         }
-        find.source(&format!("suspensions[{n}].source"), &reason.source);
+        checker.source(&format!("suspensions[{n}].source"), &reason.source);
     }
     let documents = service.documents.iter().enumerate();
-    find.unique("document", documents.map(|(n, d)| (format!("documents[{n}].code"), d.code.as_str())));
+    checker.unique("document", documents.map(|(n, d)| (format!("documents[{n}].code"), d.code.as_str())));
     let reasons = service.suspensions.iter().enumerate();
-    find.unique(
+    checker.unique(
         "suspension reason",
         reasons.map(|(n, r)| (format!("suspensions[{n}].code"), r.code.as_str())),
     );
     if let Some(storage) = &service.storage {
-        find.term("storage", &storage.term);
+        checker.term("storage", &storage.term);
         if storage.term.days == 0 {
-            find.at("storage.days", "at least 1, or no `storage`", 0);
+            checker.at("storage.days", "at least 1, or no `storage`", 0);
         }
-        find.source("storage.source", &storage.source);
+        checker.source("storage.source", &storage.source);
     }
 }
 
 /// The maximum time to wait for an answer, in milliseconds. It equals the longest service term.
-const ASK_EXPIRES_MAX_MS: i64 = TERM_DAYS_MAX as i64 * crate::time::DAY_MS;
+const EXPIRES_MAX_MS: i64 = TERM_DAYS_MAX as i64 * crate::time::DAY_MS;
 
 /// Returns all problems of applying `processes` on top of the catalogue `present`.
 pub fn processes(processes: &[Arc<Process>], present: &Catalogue) -> Vec<Problem> {
-    let mut find = Finder::default();
+    let mut checker = Checker::default();
     if processes.len() > RECORDS_MAX {
-        find.at("process", format!("at most {RECORDS_MAX} records in one load"), processes.len());
-        return find.problems;
+        checker.at("process", format!("at most {RECORDS_MAX} records in one load"), processes.len());
+        return checker.problems;
     }
     let mut seen = BTreeSet::new();
     for (n, process) in processes.iter().enumerate() {
-        find.under(format!("process[{n}]"), |find| {
-            check_process(find, process);
+        checker.under(format!("process[{n}]"), |checker| {
+            check_process(checker, process);
             if present.service(&process.service).is_none() {
-                find.at("service", "the code of a service of the catalogue", shown(&process.service));
+                checker.at("service", "the code of a service of the catalogue", quoted(&process.service));
             }
             if !seen.insert((&process.service, &process.module)) {
-                find.at("service", "one process for a service", shown(&process.service));
+                checker.at("service", "one process for a service", quoted(&process.service));
             }
             // Only other modules' codes can conflict, because this module's are replaced.
             let loaded = |module: &str| {
@@ -335,91 +335,92 @@ pub fn processes(processes: &[Arc<Process>], present: &Catalogue) -> Vec<Problem
                 .collect();
             for (m, ask) in process.asks.iter().enumerate() {
                 if elsewhere.contains(ask.code.as_str()) {
-                    find.at(&format!("asks[{m}].code"), "a code no other module uses", shown(&ask.code));
+                    checker.at(&format!("asks[{m}].code"), "a code no other module uses", quoted(&ask.code));
                 }
             }
         });
     }
-    find.problems
+    checker.problems
 }
 
-fn check_process(find: &mut Finder, process: &Process) {
-    find.code("module", &process.module);
-    if process.asks.len() > ASKS_MAX {
-        find.at("asks", format!("at most {ASKS_MAX} entries"), process.asks.len());
+fn check_process(checker: &mut Checker, process: &Process) {
+    checker.code("module", &process.module);
+    if process.asks.len() > GROUPS_MAX {
+        checker.at("asks", format!("at most {GROUPS_MAX} entries"), process.asks.len());
     }
     for (n, ask) in process.asks.iter().enumerate() {
-        find.under(format!("asks[{n}]"), |find| {
-            find.code("code", &ask.code);
-            find.texts("title", &ask.title);
+        checker.under(format!("asks[{n}]"), |checker| {
+            checker.code("code", &ask.code);
+            checker.texts("title", &ask.title);
             if ask.requests.is_empty() || ask.requests.len() > REQUESTS_MAX {
-                find.at("requests", format!("1 to {REQUESTS_MAX} requests"), ask.requests.len());
-            } else if (ask.order, ask.wait) == (AskOrder::Sequential, Wait::Any)
-                && ask.requests.len() > IN_TURN_MAX
+                checker.at("requests", format!("1 to {REQUESTS_MAX} requests"), ask.requests.len());
+            } else if (ask.order, ask.wait) == (SendOrder::Sequential, Wait::Any)
+                && ask.requests.len() > SEQUENTIAL_MAX
             {
-                let expected = format!("1 to {IN_TURN_MAX} requests where one after the other waits for any");
-                find.at("requests", expected, ask.requests.len());
+                let expected =
+                    format!("1 to {SEQUENTIAL_MAX} requests where one after the other waits for any");
+                checker.at("requests", expected, ask.requests.len());
             }
             for (m, request) in ask.requests.iter().enumerate() {
-                find.code(&format!("requests[{m}].channel"), &request.channel);
-                find.code(&format!("requests[{m}].kind"), &request.kind);
+                checker.code(&format!("requests[{m}].channel"), &request.channel);
+                checker.code(&format!("requests[{m}].kind"), &request.kind);
             }
             if let Some(expires_ms) = ask.expires_ms
-                && !(1_000..=ASK_EXPIRES_MAX_MS).contains(&expires_ms)
+                && !(1_000..=EXPIRES_MAX_MS).contains(&expires_ms)
             {
-                find.at("expires_ms", format!("1000 to {ASK_EXPIRES_MAX_MS}"), expires_ms);
+                checker.at("expires_ms", format!("1000 to {EXPIRES_MAX_MS}"), expires_ms);
             }
         });
     }
     let codes = process.asks.iter().enumerate();
-    find.unique("ask", codes.map(|(n, ask)| (format!("asks[{n}].code"), ask.code.as_str())));
+    checker.unique("ask", codes.map(|(n, ask)| (format!("asks[{n}].code"), ask.code.as_str())));
 }
 
 fn weekend(date: Date) -> bool {
     matches!(date.weekday(), Weekday::Saturday | Weekday::Sunday)
 }
 
-fn check_calendar(find: &mut Finder, calendar: &Calendar) {
+fn check_calendar(checker: &mut Checker, calendar: &Calendar) {
     if !YEARS.contains(&calendar.year) {
-        find.at("year", format!("a year from {} to {}", YEARS.start(), YEARS.end()), calendar.year);
+        checker.at("year", format!("a year from {} to {}", YEARS.start(), YEARS.end()), calendar.year);
         return;
     }
     if !calendar.region.is_empty() {
-        find.code("region", &calendar.region);
+        checker.code("region", &calendar.region);
     }
-    find.list("holidays", calendar.holidays.len());
-    find.list("moved", calendar.moved.len());
-    find.list("short", calendar.short.len());
-    find.source("source", &calendar.source);
+    checker.list("holidays", calendar.holidays.len());
+    checker.list("moved", calendar.moved.len());
+    checker.list("short", calendar.short.len());
+    checker.source("source", &calendar.source);
     if let Some(reason) = &calendar.provisional {
-        find.text("provisional", reason);
+        checker.text("provisional", reason);
     }
     let in_year = |date: Date| date.year() == calendar.year;
     let mut holidays = BTreeSet::new();
     for (n, holiday) in calendar.holidays.iter().enumerate() {
         let key = format!("holidays[{n}].date");
         if !in_year(holiday.date) {
-            find.at(&key, format!("a date of {}", calendar.year), holiday.date);
+            checker.at(&key, format!("a date of {}", calendar.year), holiday.date);
         }
         if !holidays.insert(holiday.date) {
-            find.at(&key, "a holiday named once", holiday.date);
+            checker.at(&key, "a holiday named once", holiday.date);
         }
-        find.text(&format!("holidays[{n}].name"), &holiday.name);
+        checker.text(&format!("holidays[{n}].name"), &holiday.name);
     }
     let (mut from_days, mut to_days) = (BTreeSet::new(), BTreeSet::new());
     for (n, moved) in calendar.moved.iter().enumerate() {
         let (from, to) = (format!("moved[{n}].from"), format!("moved[{n}].to"));
         if !in_year(moved.from) || !weekend(moved.from) {
-            find.at(&from, format!("a Saturday or Sunday of {}", calendar.year), moved.from);
+            checker.at(&from, format!("a Saturday or Sunday of {}", calendar.year), moved.from);
         }
         if !from_days.insert(moved.from) {
-            find.at(&from, "a day off moved once", moved.from);
+            checker.at(&from, "a day off moved once", moved.from);
         }
         if !in_year(moved.to) || weekend(moved.to) || holidays.contains(&moved.to) {
-            find.at(&to, format!("a day of {} that would work otherwise", calendar.year), moved.to);
+            checker.at(&to, format!("a day of {} that would work otherwise", calendar.year), moved.to);
         }
         if !to_days.insert(moved.to) {
-            find.at(&to, "a day made off once", moved.to);
+            checker.at(&to, "a day made off once", moved.to);
         }
     }
     let mut short = BTreeSet::new();
@@ -427,7 +428,11 @@ fn check_calendar(find: &mut Finder, calendar: &Calendar) {
         let off =
             holidays.contains(&day) || to_days.contains(&day) || (weekend(day) && !from_days.contains(&day));
         if !in_year(day) || off || !short.insert(day) {
-            find.at(&format!("short[{n}]"), format!("a working day of {}, named once", calendar.year), day);
+            checker.at(
+                &format!("short[{n}]"),
+                format!("a working day of {}, named once", calendar.year),
+                day,
+            );
         }
     }
 }

@@ -12,14 +12,14 @@
 
 use super::{
     CATALOGUE_EMPTY_LOAD,
-    calendar::DaysBasis,
+    calendar::DeadlineBasis,
     check::{self, Problem},
     model::{Authority, Calendar, CalendarKey, Service},
-    process::{Ask, Process},
+    process::{GroupSpec, Process},
 };
 use crate::{
     access,
-    command::{KEEPERS, NODE, begins, rows},
+    command::{ADMINS, NODE, begins, rows},
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     kinds::KindsModule,
     level,
@@ -63,7 +63,7 @@ pub enum Command {
     /// would be, and guarantees that the load will then succeed.
     ClaimProcesses(Vec<Arc<Process>>),
     /// A node reports that it has recalculated the deadlines of all open cases on this basis.
-    DaysCounted(DaysBasis),
+    DaysCounted(DeadlineBasis),
     /// Creates or changes a register's definition (R-C12).
     PutRegister(Arc<Definition>),
     /// Replaces the region's rules for notices.
@@ -76,14 +76,14 @@ pub enum Command {
 
 // Loads count as new work: they may be megabytes, and can wait.
 rows! { Command {
-    Self::Load(_) => begins(&["/okno.v1.CatalogueService/LoadCatalogue"], KEEPERS),
-    Self::LoadProcesses(_) => begins(&["/okno.v1.ChannelService/InstallModule"], KEEPERS),
-    Self::ClaimProcesses(_) => begins(&["/okno.v1.ChannelService/InstallModule"], KEEPERS),
+    Self::Load(_) => begins(&["/okno.v1.CatalogueService/LoadCatalogue"], ADMINS),
+    Self::LoadProcesses(_) => begins(&["/okno.v1.ChannelService/InstallModule"], ADMINS),
+    Self::ClaimProcesses(_) => begins(&["/okno.v1.ChannelService/InstallModule"], ADMINS),
     Self::DaysCounted(_) => begins(&[], NODE).since(level::CALENDARS),
-    Self::PutRegister(_) => begins(&["/okno.v1.RegisterService/PutRegister"], KEEPERS).since(level::PAPERS),
-    Self::LoadNotices(_) => begins(&["/okno.v1.NoticeService/LoadNoticeRules"], KEEPERS).since(level::PAPERS),
-    Self::LoadKinds(_) => begins(&["/okno.v1.ChannelService/InstallModule"], KEEPERS).since(level::STATE),
-    Self::LoadMarks(_) => begins(&["/okno.v1.MarkService/LoadMarkRules"], KEEPERS).since(level::STATE),
+    Self::PutRegister(_) => begins(&["/okno.v1.RegisterService/PutRegister"], ADMINS).since(level::DOCUMENTS),
+    Self::LoadNotices(_) => begins(&["/okno.v1.NoticeService/LoadNoticeRules"], ADMINS).since(level::DOCUMENTS),
+    Self::LoadKinds(_) => begins(&["/okno.v1.ChannelService/InstallModule"], ADMINS).since(level::STATE),
+    Self::LoadMarks(_) => begins(&["/okno.v1.MarkService/LoadMarkRules"], ADMINS).since(level::STATE),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -124,7 +124,7 @@ pub enum Part {
     Service(Arc<Service>),
     Calendar(Arc<Calendar>),
     Process(Arc<Process>),
-    Counted(DaysBasis),
+    Counted(DeadlineBasis),
     Register(Arc<Definition>),
     /// The rules for notices, named `notices:`.
     Notices(Arc<Rules>),
@@ -160,7 +160,7 @@ pub struct Catalogue {
     calendars: BTreeMap<CalendarKey, Arc<Calendar>>,
     /// The processes, keyed by service and module.
     processes: BTreeMap<(String, String), Arc<Process>>,
-    counted: Option<DaysBasis>,
+    counted: Option<DeadlineBasis>,
     registers: BTreeMap<String, Arc<Definition>>,
     notices: Option<Arc<Rules>>,
     kinds: BTreeMap<String, Arc<KindsModule>>,
@@ -238,7 +238,7 @@ impl Catalogue {
     }
 
     /// Returns the request groups that a case of this service may or must send.
-    pub fn asks_of(&self, service: &str) -> impl Iterator<Item = &Ask> {
+    pub fn request_groups_of(&self, service: &str) -> impl Iterator<Item = &GroupSpec> {
         self.processes_of(service).flat_map(|process| &process.asks)
     }
 
@@ -258,8 +258,8 @@ impl Catalogue {
     }
 
     /// Returns the basis with which all open cases were last recalculated. Compare it with
-    /// [`Catalogue::days_basis`].
-    pub fn days_counted(&self) -> Option<DaysBasis> {
+    /// [`Catalogue::deadline_basis`].
+    pub fn recounted_basis(&self) -> Option<DeadlineBasis> {
         self.counted
     }
 
@@ -275,7 +275,7 @@ impl Catalogue {
 
     /// Returns the rules for quality ratings. Without them, every accepted case may be rated and ratings do
     /// not leave the region.
-    pub fn mark_rules(&self) -> Option<&crate::rating::Rules> {
+    pub fn rating_rules(&self) -> Option<&crate::rating::Rules> {
         self.marks.as_deref()
     }
 
@@ -415,7 +415,7 @@ impl Entity for Catalogue {
             }
             Command::LoadMarks(rules) => Ok(self.put_all(std::iter::once(Part::Marks(Arc::clone(rules))))),
             Command::LoadNotices(rules) => {
-                level::needs(rules.level(), context)?;
+                level::require(rules.level(), context)?;
                 Ok(self.put_all(std::iter::once(Part::Notices(Arc::clone(rules)))))
             }
             Command::LoadKinds(module) => match module.problems(self).as_slice() {
@@ -469,7 +469,7 @@ impl Entity for Catalogue {
     fn level(event: &Event) -> u32 {
         match event {
             Event::Put(Part::Counted(_)) => level::CALENDARS,
-            Event::Put(Part::Register(_)) => level::PAPERS,
+            Event::Put(Part::Register(_)) => level::DOCUMENTS,
             Event::Put(Part::Kinds(_)) => level::STATE,
             Event::Put(Part::Notices(rules)) => rules.level(),
             Event::Put(Part::Marks(_)) => level::STATE,

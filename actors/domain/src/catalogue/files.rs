@@ -6,7 +6,7 @@
 //! delivery". The format is described in `ops/catalogue/README.md`.
 
 use super::{
-    check::{self, Problem, shown},
+    check::{self, Problem, quoted},
     entity::{Catalogue, Load},
     model::{
         Authority, Calendar, DayKind, DocumentForm, DocumentKind, DocumentNeed, Holiday, InSet, MovedDay,
@@ -58,7 +58,7 @@ pub fn read(files: &[SourceFile], present: &Catalogue) -> Result<Load, Vec<Probl
     if bytes > BYTES_MAX {
         return Err(whole(format!("at most {BYTES_MAX} bytes in all files"), bytes));
     }
-    let mut read = Read::default();
+    let mut read = Reader::default();
     for file in files {
         read.file(file);
     }
@@ -66,21 +66,21 @@ pub fn read(files: &[SourceFile], present: &Catalogue) -> Result<Load, Vec<Probl
 }
 
 /// The source of a record in the load: its file, and its index in that file's list.
-struct Place<'a> {
+struct Location<'a> {
     file: &'a SourceFile,
     n: usize,
 }
 
 #[derive(Default)]
-struct Read<'a> {
+struct Reader<'a> {
     load: Load,
-    authorities: Vec<Place<'a>>,
-    services: Vec<Place<'a>>,
-    calendars: Vec<Place<'a>>,
+    authorities: Vec<Location<'a>>,
+    services: Vec<Location<'a>>,
+    calendars: Vec<Location<'a>>,
     problems: Vec<Problem>,
 }
 
-impl<'a> Read<'a> {
+impl<'a> Reader<'a> {
     fn file(&mut self, file: &'a SourceFile) {
         let parsed: FileV1 = match toml::from_str(&file.text) {
             Ok(parsed) => parsed,
@@ -94,11 +94,11 @@ impl<'a> Read<'a> {
             return;
         }
         for (n, authority) in parsed.authority.into_iter().enumerate() {
-            self.authorities.push(Place { file, n });
+            self.authorities.push(Location { file, n });
             self.load.authorities.push(Arc::new(authority.into()));
         }
         for (n, service) in parsed.service.into_iter().enumerate() {
-            self.services.push(Place { file, n });
+            self.services.push(Location { file, n });
             self.load.services.push(Arc::new(service.into()));
         }
         for (n, calendar) in parsed.calendar.into_iter().enumerate() {
@@ -123,7 +123,7 @@ impl<'a> Read<'a> {
                     );
                 }
             }
-            self.calendars.push(Place { file, n });
+            self.calendars.push(Location { file, n });
             self.load.calendars.push(Arc::new(calendar));
         }
     }
@@ -163,7 +163,7 @@ pub(crate) fn syntax(file: &SourceFile, error: &toml::de::Error) -> Problem {
     let found = span
         .as_ref()
         .and_then(|span| file.text.get(span.clone()))
-        .map_or_else(|| "something else".to_owned(), shown);
+        .map_or_else(|| "something else".to_owned(), quoted);
     let line = span.as_ref().map(|span| line_at(&file.text, span.start));
     let key = span.and_then(|span| key_at(&file.text, span.start)).unwrap_or_default();
     Problem {

@@ -16,7 +16,7 @@ pub mod process;
 
 use crate::{entity::RefusalClass, refusal::Reason};
 
-pub use calendar::{CatalogueError, DayType, DaysBasis, Deadline, Pause, ServiceDeadlines};
+pub use calendar::{CatalogueError, DayType, Deadline, DeadlineBasis, Pause, ServiceDeadlines};
 pub use check::Problem;
 pub use entity::{Catalogue, Command, Event, Load, Part, Reply, Root};
 pub use files::SourceFile;
@@ -24,7 +24,7 @@ pub use model::{
     Authority, Calendar, CalendarKey, DayKind, DocumentForm, DocumentKind, DocumentNeed, Holiday, InSet,
     MovedDay, ReceiverKind, Service, ServiceTerms, Source, Storage, SuspensionReason, Term, Text,
 };
-pub use process::{Ask, AskOrder, AskRequest, IN_TURN_MAX, Process, Wait};
+pub use process::{GroupSpec, Process, RequestSpec, SEQUENTIAL_MAX, SendOrder, Wait};
 
 /// The id of the single catalogue entity.
 pub const ENTITY_ID: &str = "region";

@@ -2,8 +2,8 @@
 //! messages and removes old inbound messages.
 
 use super::{
-    Account, Breaker, Channel, Event, LetterState, MessageState, Mode, Outgoing, REDRIVE_MAX, Reply,
-    Settings, Which,
+    Breaker, Channel, Event, FlowState, InboundState, MessageState, Mode, Outgoing, REDRIVE_MAX, Reply,
+    Selection, Settings,
     index::Index,
     policy, settings,
     turn::{ALARM, FILE_BYTES, Turn},
@@ -41,11 +41,11 @@ impl Channel {
         let mut events = vec![Event::Configured { settings: Arc::new(new.clone()), version }];
         // The retention of inbound messages may have changed, and with it the earliest due time.
         let due =
-            Index::of(Some(new), &self.messages, &self.letters).next_due().map(|at| at.max(context.now_ms));
+            Index::of(Some(new), &self.messages, &self.inbound).next_due().map(|at| at.max(context.now_ms));
         let mut timers = Vec::new();
         // Cap the delay accrued under the old rate at the most that the new rate allows.
         let paced_us = policy::repaced(new.rate.as_ref(), self.root.account.paced_us, context.now_ms);
-        let mut account = Account { paced_us, ..self.root.account };
+        let mut account = FlowState { paced_us, ..self.root.account };
         if let Some(due_ms) = due.filter(|at| account.alarm_ms.is_none_or(|alarm| *at < alarm)) {
             account.alarm_ms = Some(due_ms);
             timers.push(TimerChange::Set { name: ALARM.to_owned(), due_ms });
@@ -56,7 +56,7 @@ impl Channel {
         Ok(Decision { timers, ..done(events, Reply::Configured { version }) })
     }
 
-    pub(super) fn steer(
+    pub(super) fn set_mode(
         &self,
         mode: Mode,
         reason: &str,
@@ -74,7 +74,11 @@ impl Channel {
         Ok(turn.finish(Reply::Steered { mode }))
     }
 
-    pub(super) fn redrive(&self, which: &Which, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn redrive(
+        &self,
+        which: &Selection,
+        context: &Context<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let mut turn = Turn::begin(self, context)?;
         let chosen = self.chosen(which)?;
         let mut count = 0;
@@ -92,7 +96,7 @@ impl Channel {
 
     pub(super) fn discard(
         &self,
-        which: &Which,
+        which: &Selection,
         reason: &str,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
@@ -119,14 +123,14 @@ impl Channel {
         Reply::Moved { count: number(count), left: number(self.index.dead.len().saturating_sub(count)) }
     }
 
-    fn chosen(&self, which: &Which) -> Result<Vec<&Arc<Outgoing>>, Refusal> {
+    fn chosen(&self, which: &Selection) -> Result<Vec<&Arc<Outgoing>>, Refusal> {
         match which {
-            Which::Oldest(count) => {
+            Selection::Oldest(count) => {
                 let limit = usize::from(*count).min(REDRIVE_MAX);
                 let oldest = self.index.dead.iter().take(limit);
                 Ok(oldest.filter_map(|(_, sequence)| self.messages.get(sequence)).collect())
             }
-            Which::Named(ids) => {
+            Selection::Named(ids) => {
                 if ids.is_empty() || ids.len() > REDRIVE_MAX {
                     return Err(refuse(FIELD_INVALID).with("messages", format!("1 to {REDRIVE_MAX}")));
                 }
@@ -177,9 +181,11 @@ impl Channel {
         }
         let late = &late[..ended];
         let mut numbers = Vec::new();
-        for (_, number) in self.index.letters_due.iter().take_while(due).take(SWEEP_MAX - late.len()) {
-            let held =
-                self.letters.get(number).filter(|letter| matches!(letter.state, LetterState::Dropped { .. }));
+        for (_, number) in self.index.inbound_due.iter().take_while(due).take(SWEEP_MAX - late.len()) {
+            let held = self
+                .inbound
+                .get(number)
+                .filter(|letter| matches!(letter.state, InboundState::Dropped { .. }));
             let files = held.map_or(&[][..], |letter| letter.files.as_slice());
             if turn.expect_room(files.len() * FILE_BYTES).is_err() {
                 break;
@@ -188,16 +194,18 @@ impl Channel {
             numbers.push(*number);
         }
         let dropped = |number: &&u64| {
-            self.letters.get(number).is_some_and(|letter| matches!(letter.state, LetterState::Dropped { .. }))
+            self.inbound
+                .get(number)
+                .is_some_and(|letter| matches!(letter.state, InboundState::Dropped { .. }))
         };
-        let bodies = numbers.iter().filter(dropped).filter_map(|number| self.letters.get(number));
+        let bodies = numbers.iter().filter(dropped).filter_map(|number| self.inbound.get(number));
         let bodies: Vec<u64> = bodies.map(|letter| letter.body.number).collect();
         let forgotten = numbers.len();
         if forgotten > 0 {
             turn.events.push(Event::LettersForgotten { numbers, bodies });
         }
         let message = self.index.expiring.iter().nth(late.len()).map(|(at, _)| *at);
-        let letter = self.index.letters_due.iter().nth(forgotten).map(|(at, _)| *at);
+        let letter = self.index.inbound_due.iter().nth(forgotten).map(|(at, _)| *at);
         let next = [message, letter].into_iter().flatten().min();
         let next = next.map(|at| if at <= context.now_ms { context.now_ms + SWEEP_PAUSE_MS } else { at });
         turn.account.alarm_ms = next;

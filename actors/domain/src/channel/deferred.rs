@@ -9,14 +9,17 @@
 //!   accepts it or it is removed.
 
 use super::{
-    Channel, Event, LetterState, MessageState, Move, NewLetter, Outgoing, PROGRESS_MAX, RECEIVED_MAX, Reply,
-    Token,
+    Channel, Event, InboundState, MessageState, Move, NewInbound, Outgoing, PROGRESS_MAX, RECEIVED_MAX,
+    Reply, Token,
     inbound::is_case,
-    notes::{Came, Effect, HEARD_MAX, IDS_MAX, Note, Noted, PASTS_MAX, POLL_MAX_MS, Past, Poller, Postponed},
+    notes::{
+        ANSWERS_MAX, AsyncAnswer, Effect, EndedMessage, IDS_MAX, Note, NoteResult, PASTS_MAX, POLL_MAX_MS,
+        Poller, Postponed,
+    },
     policy,
-    turn::{FILE_BYTES, FRAME_BYTES, Turn, cut, weight},
+    turn::{FILE_BYTES, FRAME_BYTES, Turn, truncate, weight},
     types::RETRY_AFTER_MAX_MS,
-    work::{SAID_BYTES, expect_body, expect_call},
+    work::{VERDICT_BYTES, expect_body, expect_call},
 };
 use crate::{
     entity::{Context, Decision, Kind, Refusal, Send},
@@ -44,94 +47,98 @@ impl Channel {
         }
         expect_call(notes.len(), notes.iter().filter_map(Note::body))?;
         turn.spend(notes.len() * RESULT_BYTES);
-        let refused = |refusal: Refusal| Noted { reason: refusal.reason, ..Noted::default() };
+        let refused = |refusal: Refusal| NoteResult { reason: refusal.reason, ..NoteResult::default() };
         let results = notes.iter().map(|note| turn.note(note).unwrap_or_else(refused)).collect();
         Ok(turn.finish(Reply::Noted(results)))
     }
 }
 
-fn expect_id(field: &str, id: &str, most: usize) -> Result<(), Refusal> {
+fn expect_id(field: &str, id: &str, max: usize) -> Result<(), Refusal> {
     if id.trim().is_empty() {
         return Err(refuse(FIELD_INVALID).with(field, "not empty"));
     }
-    expect_line(field, id, most)
+    expect_line(field, id, max)
 }
 
 /// Returns the fingerprint of an answer id, used to detect duplicates.
-fn mark(answer_id: &str) -> u64 {
+fn fingerprint(answer_id: &str) -> u64 {
     let digest = sha256(answer_id.as_bytes());
     u64::from_be_bytes(std::array::from_fn(|at| digest[at]))
 }
 
 impl Turn<'_> {
-    fn note(&mut self, note: &Note) -> Result<Noted, Refusal> {
+    fn note(&mut self, note: &Note) -> Result<NoteResult, Refusal> {
         note.body().map_or(Ok(()), expect_body)?;
         if note.files().len() > FILES_MAX {
             return Err(refuse(FIELD_INVALID).with("files", format!("at most {FILES_MAX}")));
         }
         match note {
             Note::Leaves { id, token, outside_id, body, file } => {
-                self.leaves((id, token), outside_id, body, *file)
+                self.prepare_send((id, token), outside_id, body, *file)
             }
             Note::Find { outside_id, answer_id } => Ok(self.find(outside_id, answer_id)),
-            Note::Answer(came) => self.answer(came),
+            Note::Answer(answer) => self.answer(answer),
             Note::Letter { letter, files, parked, settled } => {
                 expect_line("parked", parked, CODE_MAX)?;
                 let state = if !parked.is_empty() {
-                    Some(LetterState::Parked { reason: parked.clone(), since_ms: self.now_ms })
+                    Some(InboundState::Parked { reason: parked.clone(), since_ms: self.now_ms })
                 } else if *settled && !is_case(&letter.about) {
                     let by = self.context.origin.principal.clone();
-                    Some(LetterState::Dropped { reason: cut(&letter.subject), by, at_ms: self.now_ms })
+                    Some(InboundState::Dropped { reason: truncate(&letter.subject), by, at_ms: self.now_ms })
                 } else {
                     None
                 };
-                let duplicate = self.knows_letter(&letter.outside_id);
+                let duplicate = self.knows_inbound(&letter.outside_id);
                 // Messages that need no person may use only half of the capacity, to leave room for those
                 // that do.
-                let have = self.channel.letters.len() + self.recent.letters.len();
+                let have = self.channel.inbound.len() + self.recent.inbound.len();
                 let half = usize::try_from(self.settings.inbound.depth / 2).unwrap_or(usize::MAX);
-                if !duplicate && matches!(state, Some(LetterState::Dropped { .. })) && have >= half {
+                if !duplicate && matches!(state, Some(InboundState::Dropped { .. })) && have >= half {
                     return Err(refuse(CHANNEL_FULL).with("inbound.depth", format!("at most {half} settled")));
                 }
                 if !duplicate {
                     self.letter(letter, files, state)?;
                 }
-                Ok(Noted { duplicate, ..Noted::default() })
+                Ok(NoteResult { duplicate, ..NoteResult::default() })
             }
             Note::Poll { queue, holder, for_ms } => self.poll(queue, holder, *for_ms),
         }
     }
 
-    fn named(&self, outside_id: &str) -> Option<Arc<Outgoing>> {
-        let sequence =
-            self.recent.named.get(outside_id).or_else(|| self.channel.index.named.get(outside_id))?;
+    fn by_external_id(&self, outside_id: &str) -> Option<Arc<Outgoing>> {
+        let sequence = self
+            .recent
+            .by_external_id
+            .get(outside_id)
+            .or_else(|| self.channel.index.by_external_id.get(outside_id))?;
         self.get(*sequence).cloned()
     }
 
-    fn past(&self, outside_id: &str) -> Option<&Past> {
+    fn past(&self, outside_id: &str) -> Option<&EndedMessage> {
         let recent = self.recent.pasts.iter().find(|past| past.ids.iter().any(|id| id == outside_id));
         let pasts = &self.channel.pasts;
-        recent.or_else(|| pasts.by_number.get(pasts.named.get(outside_id)?)).map(Arc::as_ref)
+        recent.or_else(|| pasts.by_number.get(pasts.by_external_id.get(outside_id)?)).map(Arc::as_ref)
     }
 
-    fn knows_letter(&self, outside_id: &str) -> bool {
-        self.channel.index.outside.contains_key(outside_id) || self.recent.letters.contains_key(outside_id)
+    fn knows_inbound(&self, outside_id: &str) -> bool {
+        self.channel.index.inbound_by_id.contains_key(outside_id)
+            || self.recent.inbound.contains_key(outside_id)
     }
 
     fn letter(
         &mut self,
-        letter: &NewLetter,
+        letter: &NewInbound,
         files: &[FileId],
-        state: Option<LetterState>,
+        state: Option<InboundState>,
     ) -> Result<(), Refusal> {
-        let (channel, mut fresh) = (self.channel, std::mem::take(&mut self.recent.letters));
-        let taken = channel.take_in(letter, (files, state), self, &mut fresh);
-        self.recent.letters = fresh;
+        let (channel, mut fresh) = (self.channel, std::mem::take(&mut self.recent.inbound));
+        let taken = channel.accept_inbound(letter, (files, state), self, &mut fresh);
+        self.recent.inbound = fresh;
         taken.map(|_| ())
     }
 
-    fn find(&self, outside_id: &str, answer_id: &str) -> Noted {
-        let live = self.named(outside_id);
+    fn find(&self, outside_id: &str, answer_id: &str) -> NoteResult {
+        let live = self.by_external_id(outside_id);
         let (id, kind, heard, ended) = match (&live, self.past(outside_id)) {
             (Some(message), _) => {
                 (message.id.as_str(), message.kind.as_str(), &message.outside.heard[..], false)
@@ -139,42 +146,42 @@ impl Turn<'_> {
             (None, Some(past)) => (past.id.as_str(), past.kind.as_str(), &past.heard[..], true),
             (None, None) => ("", "", &[][..], false),
         };
-        let duplicate = heard.contains(&mark(answer_id)) || self.knows_letter(answer_id);
-        Noted { reason: String::new(), duplicate, id: id.to_owned(), kind: kind.to_owned(), ended }
+        let duplicate = heard.contains(&fingerprint(answer_id)) || self.knows_inbound(answer_id);
+        NoteResult { reason: String::new(), duplicate, id: id.to_owned(), kind: kind.to_owned(), ended }
     }
 
-    fn leaves(
+    fn prepare_send(
         &mut self,
         (id, token): (&str, &Token),
         outside_id: &str,
         body: &Content,
         file: Option<FileId>,
-    ) -> Result<Noted, Refusal> {
+    ) -> Result<NoteResult, Refusal> {
         expect_id("outside_id", outside_id, CODE_MAX)?;
         let message = self.held(id, token)?;
         let known = message.outside.ids.iter().any(|own| own == outside_id);
-        if !known && (self.named(outside_id).is_some() || self.past(outside_id).is_some()) {
+        if !known && (self.by_external_id(outside_id).is_some() || self.past(outside_id).is_some()) {
             return Err(refuse(OUTSIDE_ID_TAKEN).with("outside_id", outside_id));
         }
         self.expect_room(body.0.len() + weight(&message) + 4 * FRAME_BYTES + 3 * FILE_BYTES)?;
         let mut leaving = message.as_ref().clone();
-        self.spend_id(&mut leaving);
+        self.retire_id(&mut leaving);
         let ids = &mut leaving.outside.ids;
         ids.retain(|own| own != outside_id);
         if ids.len() >= IDS_MAX {
             ids.remove(1);
         }
         ids.push(outside_id.to_owned());
-        leaving.outside.left = Some(self.keep(body));
-        self.gather(&mut leaving, file.as_slice());
-        self.recent.named.insert(outside_id.to_owned(), leaving.sequence);
+        leaving.outside.left = Some(self.store_body(body));
+        self.add_files(&mut leaving, file.as_slice());
+        self.recent.by_external_id.insert(outside_id.to_owned(), leaving.sequence);
         self.put(leaving, Move::Leaving);
-        Ok(Noted::default())
+        Ok(NoteResult::default())
     }
 
     /// Retires the message's current external id, so its body is not sent again. That body is retained like
     /// the response to a failed attempt.
-    fn spend_id(&mut self, message: &mut Outgoing) {
+    fn retire_id(&mut self, message: &mut Outgoing) {
         let Some(left) = message.outside.left.take() else { return };
         if message.received.len() >= RECEIVED_MAX
             && let Some(last) = message.received.pop()
@@ -185,7 +192,7 @@ impl Turn<'_> {
     }
 
     /// Adds files to the message, releasing the oldest if it has too many.
-    fn gather(&mut self, message: &mut Outgoing, files: &[FileId]) {
+    fn add_files(&mut self, message: &mut Outgoing, files: &[FileId]) {
         let own = &mut message.outside.files;
         for file in files {
             if own.contains(file) {
@@ -209,7 +216,7 @@ impl Turn<'_> {
             return Ok(());
         }
         if message.outside.postponed > 0 {
-            self.tell_progress(message, "");
+            self.report_progress(message, "");
         }
         let state = MessageState::Awaiting { since_ms: self.now_ms };
         let mut awaited = Outgoing { state, unheard: 0, failure: String::new(), ..message.clone() };
@@ -218,118 +225,122 @@ impl Turn<'_> {
         Ok(())
     }
 
-    pub(super) fn postpone(&mut self, message: &Outgoing, said: &Postponed) -> Result<(), Refusal> {
-        level::needs(level::STATE, self.context)?;
-        expect_len("reason", &said.reason, TEXT_MAX)?;
-        let mut later = Outgoing { unheard: 0, failure: cut(&said.reason), ..message.clone() };
-        if said.anew {
-            self.spend_id(&mut later);
+    pub(super) fn postpone(&mut self, message: &Outgoing, postponement: &Postponed) -> Result<(), Refusal> {
+        level::require(level::STATE, self.context)?;
+        expect_len("reason", &postponement.reason, TEXT_MAX)?;
+        let mut later = Outgoing { unheard: 0, failure: truncate(&postponement.reason), ..message.clone() };
+        if postponement.anew {
+            self.retire_id(&mut later);
         }
-        if let Some(body) = &said.body {
+        if let Some(body) = &postponement.body {
             later.received = self.receive(&later, body);
         }
-        if !said.dead && !later.withdrawn {
+        if !postponement.dead && !later.withdrawn {
             self.account.failed(self.settings.breaker.as_ref(), self.now_ms);
         }
         if self.ends_instead(&later) {
             return Ok(());
         }
         if later.failure != message.failure {
-            self.tell_progress(&later, &later.failure);
+            self.report_progress(&later, &later.failure);
         }
         later.outside.postponed = later.outside.postponed.saturating_add(1);
-        if said.dead {
+        if postponement.dead {
             self.put(Outgoing { state: MessageState::Dead { at_ms: self.now_ms }, ..later }, Move::Buried);
             return Ok(());
         }
-        let chance = self.chance();
+        let chance = self.random();
         let pause = policy::back_off(&self.settings.retry, later.outside.postponed, chance);
-        let asked_ms = self.now_ms.saturating_add_unsigned(said.retry_after_ms.min(RETRY_AFTER_MAX_MS));
+        let asked_ms =
+            self.now_ms.saturating_add_unsigned(postponement.retry_after_ms.min(RETRY_AFTER_MAX_MS));
         let until_ms = self.now_ms.saturating_add(pause).max(asked_ms);
         self.put(Outgoing { state: MessageState::Delayed { until_ms }, ..later }, Move::Failed);
         Ok(())
     }
 
-    fn tell_progress(&mut self, message: &Outgoing, text: &str) {
+    fn report_progress(&mut self, message: &Outgoing, text: &str) {
         if message.source.kind == Kind::Case {
-            let text = cut(text);
+            let text = truncate(text);
             self.spend(FRAME_BYTES + text.len());
-            let told = Message::ChannelProgress { id: message.id.clone(), text };
-            self.sends.push(Send { target: message.source.clone(), message: told });
+            let progress = Message::ChannelProgress { id: message.id.clone(), text };
+            self.sends.push(Send { target: message.source.clone(), message: progress });
         }
     }
 
-    fn answer(&mut self, came: &Came) -> Result<Noted, Refusal> {
-        expect_id("answer_id", &came.answer_id, LINE_MAX)?;
-        expect_len("text", &came.text, TEXT_MAX)?;
-        let found = self.find(&came.outside_id, &came.answer_id);
+    fn answer(&mut self, answer: &AsyncAnswer) -> Result<NoteResult, Refusal> {
+        expect_id("answer_id", &answer.answer_id, LINE_MAX)?;
+        expect_len("text", &answer.text, TEXT_MAX)?;
+        let found = self.find(&answer.outside_id, &answer.answer_id);
         if found.duplicate {
             return Ok(found);
         }
         // A message with open subrequests must wait for them, so an answer that arrives meanwhile goes to the
         // case.
-        match self.named(&came.outside_id).filter(|message| message.state != MessageState::Asking) {
-            Some(message) => self.answered(&message, came)?,
-            None => self.late(came, &found)?,
+        match self.by_external_id(&answer.outside_id).filter(|message| message.state != MessageState::Asking)
+        {
+            Some(message) => self.answered(&message, answer)?,
+            None => self.late(answer, &found)?,
         }
         Ok(found)
     }
 
     /// Handles an answer that no message is waiting for. If it has a body, it becomes an inbound message.
-    fn late(&mut self, came: &Came, found: &Noted) -> Result<(), Refusal> {
-        let Some(body) = came.body.clone() else { return Ok(()) };
-        let case = self.past(&came.outside_id).map(|past| past.case.clone());
-        let about = case.or_else(|| self.named(&came.outside_id).map(|message| message.case.clone()));
-        let parked = LetterState::Parked { reason: ANSWER_UNASKED.code.to_owned(), since_ms: self.now_ms };
+    fn late(&mut self, answer: &AsyncAnswer, found: &NoteResult) -> Result<(), Refusal> {
+        let Some(body) = answer.body.clone() else { return Ok(()) };
+        let case = self.past(&answer.outside_id).map(|past| past.case.clone());
+        let about =
+            case.or_else(|| self.by_external_id(&answer.outside_id).map(|message| message.case.clone()));
+        let parked = InboundState::Parked { reason: ANSWER_UNASKED.code.to_owned(), since_ms: self.now_ms };
         let state = about.is_none().then_some(parked);
-        let letter = NewLetter {
-            outside_id: came.answer_id.clone(),
+        let letter = NewInbound {
+            outside_id: answer.answer_id.clone(),
             about: about.unwrap_or_default(),
             kind: found.kind.clone(),
-            subject: cut(&came.text)
+            subject: truncate(&answer.text)
                 .replace(|c: char| c.is_control() || matches!(c, '\u{2028}' | '\u{2029}'), " "),
             body,
         };
-        self.letter(&letter, &came.files, state)
+        self.letter(&letter, &answer.files, state)
     }
 
-    fn answered(&mut self, before: &Outgoing, came: &Came) -> Result<(), Refusal> {
-        let bytes = came.body.as_ref().map_or(0, |body| body.0.len());
-        self.expect_room(SAID_BYTES + bytes + weight(before) + 3 * came.files.len() * FILE_BYTES)?;
+    fn answered(&mut self, before: &Outgoing, answer: &AsyncAnswer) -> Result<(), Refusal> {
+        let bytes = answer.body.as_ref().map_or(0, |body| body.0.len());
+        self.expect_room(VERDICT_BYTES + bytes + weight(before) + 3 * answer.files.len() * FILE_BYTES)?;
         let mut message = before.clone();
-        if message.outside.heard.len() >= HEARD_MAX {
+        if message.outside.heard.len() >= ANSWERS_MAX {
             message.outside.heard.remove(0);
         }
-        message.outside.heard.push(mark(&came.answer_id));
+        message.outside.heard.push(fingerprint(&answer.answer_id));
         // The failure of an earlier attempt says nothing about the latest one, so it counts only as progress.
-        let current = message.outside.current() == Some(came.outside_id.as_str());
-        let effect = if current || came.effect == Effect::Complete { came.effect } else { Effect::Progress };
+        let current = message.outside.current() == Some(answer.outside_id.as_str());
+        let effect =
+            if current || answer.effect == Effect::Complete { answer.effect } else { Effect::Progress };
         if matches!(effect, Effect::Complete | Effect::Reject) {
             let (outcome, summary) = match effect {
-                Effect::Complete => (Outcome::Answered, came.text.as_str()),
-                _ => (Outcome::Rejected { reason: came.text.clone() }, ""),
+                Effect::Complete => (Outcome::Answered, answer.text.as_str()),
+                _ => (Outcome::Rejected { reason: answer.text.clone() }, ""),
             };
-            let body = came.body.as_ref().map(|body| self.keep(body));
+            let body = answer.body.as_ref().map(|body| self.store_body(body));
             let connector = &self.context.origin.principal.id;
-            self.end_with(&message, outcome, summary, (body, &came.files), connector);
+            self.end_with(&message, outcome, summary, (body, &answer.files), connector);
             return Ok(());
         }
         if effect != Effect::Progress {
-            self.spend_id(&mut message);
+            self.retire_id(&mut message);
         }
-        if let Some(body) = &came.body {
+        if let Some(body) = &answer.body {
             message.received = self.receive(&message, body);
         }
-        self.gather(&mut message, &came.files);
+        self.add_files(&mut message, &answer.files);
         if effect != Effect::Progress || message.progress < PROGRESS_MAX {
-            self.tell_progress(&message, &came.text);
+            self.report_progress(&message, &answer.text);
         }
         match effect {
-            Effect::Again => self.fail(&message, &came.text, self.now_ms, false),
+            Effect::Again => self.fail(&message, &answer.text, self.now_ms, false),
             Effect::Bury if self.ends_instead(&message) => {}
             Effect::Bury => {
                 let state = MessageState::Dead { at_ms: self.now_ms };
-                self.put(Outgoing { state, failure: cut(&came.text), ..message }, Move::Buried);
+                self.put(Outgoing { state, failure: truncate(&answer.text), ..message }, Move::Buried);
             }
             Effect::Progress | Effect::Complete | Effect::Reject => {
                 self.put(
@@ -348,7 +359,7 @@ impl Turn<'_> {
         }
         let (pasts, recent) = (&self.channel.pasts.by_number, &mut self.recent);
         let last = recent.pasts.last().or_else(|| pasts.values().next_back()).map_or(0, |past| past.number);
-        let past = Arc::new(Past {
+        let past = Arc::new(EndedMessage {
             number: last + 1,
             id: message.id.clone(),
             case: message.case.clone(),
@@ -369,7 +380,7 @@ impl Turn<'_> {
         self.events.push(Event::Remembered { past, forgotten });
     }
 
-    fn poll(&mut self, queue: &str, holder: &str, for_ms: u32) -> Result<Noted, Refusal> {
+    fn poll(&mut self, queue: &str, holder: &str, for_ms: u32) -> Result<NoteResult, Refusal> {
         expect_id("queue", queue, CODE_MAX)?;
         expect_id("holder", holder, CODE_MAX)?;
         let connector = &self.context.origin.principal.id;
@@ -390,6 +401,6 @@ impl Turn<'_> {
         });
         self.recent.poller = Some(poller.clone());
         self.events.push(Event::Polled(poller));
-        Ok(Noted::default())
+        Ok(NoteResult::default())
     }
 }

@@ -5,7 +5,7 @@
 use super::settings::{BreakerSettings, Inbound, Order, Rate, Retry, Settings, is_code};
 use crate::{
     catalogue::{
-        Ask, AskOrder, AskRequest, Catalogue, Problem, Process, SourceFile, Text, Wait,
+        Catalogue, GroupSpec, Problem, Process, RequestSpec, SendOrder, SourceFile, Text, Wait,
         files::{TextV1, line_of, syntax},
     },
     feed,
@@ -235,25 +235,25 @@ struct InboundV1 {
 
 impl From<ChannelV1> for Settings {
     fn from(file: ChannelV1) -> Self {
-        let usual = Self::default();
-        let retry = file.retry.map_or(usual.retry, |retry| Retry {
-            attempts: retry.attempts.unwrap_or(usual.retry.attempts),
-            base_ms: retry.base_ms.unwrap_or(usual.retry.base_ms),
-            max_ms: retry.max_ms.unwrap_or(usual.retry.max_ms),
+        let defaults = Self::default();
+        let retry = file.retry.map_or(defaults.retry, |retry| Retry {
+            attempts: retry.attempts.unwrap_or(defaults.retry.attempts),
+            base_ms: retry.base_ms.unwrap_or(defaults.retry.base_ms),
+            max_ms: retry.max_ms.unwrap_or(defaults.retry.max_ms),
         });
-        let breaker = match (file.breaker, usual.breaker) {
+        let breaker = match (file.breaker, defaults.breaker) {
             (Some(breaker), _) if breaker.failures == Some(0) => None,
-            (Some(breaker), Some(usual)) => Some(BreakerSettings {
-                failures: breaker.failures.unwrap_or(usual.failures),
-                open_ms: breaker.open_ms.unwrap_or(usual.open_ms),
-                open_max_ms: breaker.open_max_ms.unwrap_or(usual.open_max_ms),
-                probes: breaker.probes.unwrap_or(usual.probes),
+            (Some(breaker), Some(defaults)) => Some(BreakerSettings {
+                failures: breaker.failures.unwrap_or(defaults.failures),
+                open_ms: breaker.open_ms.unwrap_or(defaults.open_ms),
+                open_max_ms: breaker.open_max_ms.unwrap_or(defaults.open_max_ms),
+                probes: breaker.probes.unwrap_or(defaults.probes),
             }),
-            (_, usual) => usual,
+            (_, defaults) => defaults,
         };
-        let inbound = file.inbound.map_or(usual.inbound, |inbound| Inbound {
-            depth: inbound.depth.unwrap_or(usual.inbound.depth),
-            remember_days: inbound.remember_days.unwrap_or(usual.inbound.remember_days),
+        let inbound = file.inbound.map_or(defaults.inbound, |inbound| Inbound {
+            depth: inbound.depth.unwrap_or(defaults.inbound.depth),
+            remember_days: inbound.remember_days.unwrap_or(defaults.inbound.remember_days),
         });
         Self {
             title: Text::from(file.title),
@@ -263,10 +263,10 @@ impl From<ChannelV1> for Settings {
                 Some(OrderV1::Key) => Order::Key,
                 Some(OrderV1::Strict) => Order::Strict,
             },
-            parallel: file.parallel.unwrap_or(usual.parallel),
-            depth: file.depth.unwrap_or(usual.depth),
-            ack_ms: file.lease.as_ref().and_then(|lease| lease.ack_ms).unwrap_or(usual.ack_ms),
-            work_ms: file.lease.as_ref().and_then(|lease| lease.work_ms).unwrap_or(usual.work_ms),
+            parallel: file.parallel.unwrap_or(defaults.parallel),
+            depth: file.depth.unwrap_or(defaults.depth),
+            ack_ms: file.lease.as_ref().and_then(|lease| lease.ack_ms).unwrap_or(defaults.ack_ms),
+            work_ms: file.lease.as_ref().and_then(|lease| lease.work_ms).unwrap_or(defaults.work_ms),
             expires_ms: file.expires_ms,
             rate: file.rate.map(|rate| Rate {
                 messages: rate.messages,
@@ -337,7 +337,7 @@ const fn yes() -> bool {
     true
 }
 
-impl From<AskV1> for Ask {
+impl From<AskV1> for GroupSpec {
     fn from(ask: AskV1) -> Self {
         Self {
             code: ask.code,
@@ -345,15 +345,15 @@ impl From<AskV1> for Ask {
             requests: ask
                 .requests
                 .into_iter()
-                .map(|request| AskRequest { channel: request.channel, kind: request.kind })
+                .map(|request| RequestSpec { channel: request.channel, kind: request.kind })
                 .collect(),
             wait: match ask.wait {
                 WaitV1::All => Wait::All,
                 WaitV1::Any => Wait::Any,
             },
             order: match ask.order {
-                AskOrderV1::Parallel => AskOrder::Parallel,
-                AskOrderV1::Sequential => AskOrder::Sequential,
+                AskOrderV1::Parallel => SendOrder::Parallel,
+                AskOrderV1::Sequential => SendOrder::Sequential,
             },
             blocking: ask.blocking,
             mandatory: ask.mandatory,

@@ -2,13 +2,13 @@
 //! parked for a person.
 
 use super::{
-    Channel, Inbox, LetterState, NewLetter, Received, Reply,
+    Channel, InboundRecord, InboundState, NewInbound, Received, Reply,
     turn::{FILE_BYTES, Turn},
     work::{expect_body, expect_call},
 };
 use crate::{
     entity::{Context, Decision, Refusal},
-    exchange::{CODE_MAX, LINE_MAX, Letter, case_of},
+    exchange::{CODE_MAX, InboundMessage, LINE_MAX, case_of},
     file::FileId,
     message::Message,
     refusal::{
@@ -21,16 +21,16 @@ use std::{collections::BTreeMap, sync::Arc};
 
 /// An upper bound on an inbound message's size in a commit, excluding its body: three copies of its text
 /// fields at up to four bytes per character.
-const LETTER_BYTES: usize = 12 * 1024;
+const INBOUND_BYTES: usize = 12 * 1024;
 /// The maximum length of the case id or message id that an inbound message refers to, in characters.
 const ABOUT_MAX: usize = 128;
 
 impl Channel {
     /// Decides the inbound messages that a connector submits. Refusing one does not affect the others; if it
     /// is the only one, the call is refused.
-    pub(super) fn receive_letters(
+    pub(super) fn receive_inbound(
         &self,
-        letters: &[NewLetter],
+        letters: &[NewInbound],
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let mut turn = Turn::begin(self, context)?;
@@ -41,7 +41,7 @@ impl Channel {
         let mut fresh = BTreeMap::new();
         let mut results = Vec::with_capacity(letters.len());
         for letter in letters {
-            let taken = self.take_in(letter, (&[], None), &mut turn, &mut fresh);
+            let taken = self.accept_inbound(letter, (&[], None), &mut turn, &mut fresh);
             if let (Err(refusal), 1) = (&taken, letters.len()) {
                 return Err(refusal.clone());
             }
@@ -56,10 +56,10 @@ impl Channel {
 
     /// Accepts one inbound message. Returns its number and whether it is a duplicate. If `state` is given,
     /// the message gets that state instead of being routed.
-    pub(super) fn take_in(
+    pub(super) fn accept_inbound(
         &self,
-        new: &NewLetter,
-        (files, state): (&[FileId], Option<LetterState>),
+        new: &NewInbound,
+        (files, state): (&[FileId], Option<InboundState>),
         turn: &mut Turn<'_>,
         fresh: &mut BTreeMap<String, (u64, [u8; 32])>,
     ) -> Result<(u64, bool), Refusal> {
@@ -71,7 +71,7 @@ impl Channel {
         expect_line("kind", &new.kind, CODE_MAX)?;
         expect_line("subject", &new.subject, LINE_MAX)?;
         expect_body(&new.body)?;
-        let known = self.index.outside.get(&new.outside_id).and_then(|number| self.letters.get(number));
+        let known = self.index.inbound_by_id.get(&new.outside_id).and_then(|number| self.inbound.get(number));
         let known = known.map(|letter| (letter.number, letter.body.sha256));
         if let Some((number, sha256)) = known.or_else(|| fresh.get(new.outside_id.as_str()).copied()) {
             if sha256 == new.body.sha256() {
@@ -80,25 +80,25 @@ impl Channel {
             return Err(refuse(LETTER_ID_REUSED).with("outside_id", new.outside_id.clone()));
         }
         let depth = turn.settings.inbound.depth;
-        if u32::try_from(self.letters.len() + fresh.len()).map_or(true, |have| have >= depth) {
+        if u32::try_from(self.inbound.len() + fresh.len()).map_or(true, |have| have >= depth) {
             return Err(refuse(CHANNEL_FULL).with("inbound.depth", format!("at most {depth}")));
         }
-        turn.expect_room(new.body.0.len() + LETTER_BYTES + files.len() * FILE_BYTES)?;
+        turn.expect_room(new.body.0.len() + INBOUND_BYTES + files.len() * FILE_BYTES)?;
         let case = case_of(&new.about);
         let state = if let Some(state) = state {
             state
         } else if is_case(case) {
-            LetterState::Routing { case: case.to_owned() }
+            InboundState::Routing { case: case.to_owned() }
         } else {
-            LetterState::Parked { reason: LETTER_UNADDRESSED.code.to_owned(), since_ms: turn.now_ms }
+            InboundState::Parked { reason: LETTER_UNADDRESSED.code.to_owned(), since_ms: turn.now_ms }
         };
-        let letter = Inbox {
-            number: turn.next_letter(),
+        let letter = InboundRecord {
+            number: turn.next_inbound(),
             outside_id: new.outside_id.clone(),
             about: new.about.clone(),
             kind: new.kind.clone(),
             subject: new.subject.clone(),
-            body: turn.keep(&new.body),
+            body: turn.store_body(&new.body),
             received_ms: turn.now_ms,
             connector: turn.context.origin.principal.id.clone(),
             state,
@@ -107,11 +107,11 @@ impl Channel {
         turn.hold(files);
         fresh.insert(new.outside_id.clone(), (letter.number, letter.body.sha256));
         send(turn, &letter);
-        Ok((turn.put_letter(letter).number, false))
+        Ok((turn.put_inbound(letter).number, false))
     }
 
     /// Routes a parked inbound message to the case that a person has identified.
-    pub(super) fn assign_letter(
+    pub(super) fn assign_inbound(
         &self,
         number: u64,
         case: &str,
@@ -121,17 +121,17 @@ impl Channel {
             return Err(refuse(FIELD_INVALID).with("case", "the id of a case"));
         }
         let mut turn = Turn::begin(self, context)?;
-        let letter = Inbox {
-            state: LetterState::Routing { case: case.to_owned() },
+        let letter = InboundRecord {
+            state: InboundState::Routing { case: case.to_owned() },
             about: case.to_owned(),
             ..self.parked(number)?.clone()
         };
         send(&mut turn, &letter);
-        let letter = turn.put_letter(letter);
+        let letter = turn.put_inbound(letter);
         Ok(turn.finish(Reply::Letter(letter)))
     }
 
-    pub(super) fn drop_letter(
+    pub(super) fn drop_inbound(
         &self,
         number: u64,
         reason: &str,
@@ -143,25 +143,26 @@ impl Channel {
         expect_len("reason", reason, LINE_MAX)?;
         let mut turn = Turn::begin(self, context)?;
         let by = context.origin.principal.clone();
-        let state = LetterState::Dropped { reason: reason.to_owned(), by, at_ms: turn.now_ms };
-        let letter: Arc<Inbox> = turn.put_letter(Inbox { state, ..self.parked(number)?.clone() });
+        let state = InboundState::Dropped { reason: reason.to_owned(), by, at_ms: turn.now_ms };
+        let letter: Arc<InboundRecord> =
+            turn.put_inbound(InboundRecord { state, ..self.parked(number)?.clone() });
         Ok(turn.finish(Reply::Letter(letter)))
     }
 
-    fn parked(&self, number: u64) -> Result<&Inbox, Refusal> {
-        let letter = self.letters.get(&number);
+    fn parked(&self, number: u64) -> Result<&InboundRecord, Refusal> {
+        let letter = self.inbound.get(&number);
         let letter = letter.ok_or_else(|| refuse(LETTER_UNKNOWN).with("letter", number.to_string()))?;
         match &letter.state {
-            LetterState::Parked { .. } => Ok(letter),
+            InboundState::Parked { .. } => Ok(letter),
             other => Err(refuse(LETTER_STATE).with("state", other.name()).with("expected", "parked")),
         }
     }
 }
 
 /// Sends an inbound message to its case, if it is in the routing state.
-fn send(turn: &mut Turn<'_>, letter: &Inbox) {
-    let LetterState::Routing { case } = &letter.state else { return };
-    let told = Letter {
+fn send(turn: &mut Turn<'_>, letter: &InboundRecord) {
+    let InboundState::Routing { case } = &letter.state else { return };
+    let message = InboundMessage {
         number: letter.number,
         outside_id: letter.outside_id.clone(),
         kind: letter.kind.clone(),
@@ -171,7 +172,7 @@ fn send(turn: &mut Turn<'_>, letter: &Inbox) {
         connector: letter.connector.clone(),
         files: letter.files.clone(),
     };
-    turn.tell(case, Message::ChannelLetter(Box::new(told)));
+    turn.send_to_case(case, Message::ChannelLetter(Box::new(message)));
 }
 
 /// Returns true if `id` has the form of a case id, a hyphenated UUID.

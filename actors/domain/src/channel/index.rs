@@ -10,11 +10,11 @@
 //! - `ready` and `delayed` hold exactly the heads in those states.
 //! - `expiring` holds exactly the messages that can currently expire ([`Outgoing::may_expire`]).
 //! - `ages` holds exactly the messages that are neither dead nor awaiting an answer.
-//! - `letters_due` holds exactly the inbound messages that will be removed, with the time of removal.
+//! - `inbound_due` holds exactly the inbound messages that will be removed, with the time of removal.
 
 use super::{
     settings::{Order, Settings},
-    types::{Inbox, LetterState, MessageState, Outgoing},
+    types::{InboundRecord, InboundState, MessageState, Outgoing},
 };
 use crate::time::{DAY_MS, year_over_ms};
 use std::{
@@ -37,21 +37,25 @@ pub(super) struct Index {
     pub asking: BTreeSet<u64>,
     pub awaiting: BTreeSet<u64>,
     /// Maps an external id to its message's sequence.
-    pub named: BTreeMap<String, u64>,
+    pub by_external_id: BTreeMap<String, u64>,
     /// The dead letters, ordered by when they were dead-lettered.
     pub dead: BTreeSet<(i64, u64)>,
     /// The messages that are neither dead nor awaiting an answer, by acceptance time. A redriven message is
     /// older than its sequence suggests.
     pub ages: BTreeSet<(i64, u64)>,
     pub expiring: BTreeSet<(i64, u64)>,
-    pub outside: BTreeMap<String, u64>,
+    pub inbound_by_id: BTreeMap<String, u64>,
     pub parked: BTreeSet<u64>,
-    pub letters_due: BTreeSet<(i64, u64)>,
+    pub inbound_due: BTreeSet<(i64, u64)>,
 }
 
 impl Index {
     /// Builds the index of these outgoing and inbound messages under these settings.
-    pub fn of(settings: Option<&Settings>, messages: &Messages, letters: &BTreeMap<u64, Arc<Inbox>>) -> Self {
+    pub fn of(
+        settings: Option<&Settings>,
+        messages: &Messages,
+        letters: &BTreeMap<u64, Arc<InboundRecord>>,
+    ) -> Self {
         let mut index = Self {
             order: settings.map_or(Order::Free, |settings| settings.order),
             remember_ms: settings.map_or(0, |settings| i64::from(settings.inbound.remember_days) * DAY_MS),
@@ -60,8 +64,8 @@ impl Index {
         for message in messages.values() {
             index.insert(messages, message);
         }
-        for letter in letters.values() {
-            index.insert_letter(letter);
+        for inbound in letters.values() {
+            index.insert_inbound(inbound);
         }
         index
     }
@@ -94,7 +98,7 @@ impl Index {
             }
             MessageState::Ready | MessageState::Delayed { .. } => {}
         }
-        self.named.extend(message.outside.ids.iter().map(|id| (id.clone(), sequence)));
+        self.by_external_id.extend(message.outside.ids.iter().map(|id| (id.clone(), sequence)));
         if !matches!(message.state, MessageState::Dead { .. } | MessageState::Awaiting { .. }) {
             self.ages.insert((message.accepted_ms, sequence));
         }
@@ -125,7 +129,7 @@ impl Index {
         self.asking.remove(&sequence);
         self.awaiting.remove(&sequence);
         for id in &message.outside.ids {
-            self.named.remove(id);
+            self.by_external_id.remove(id);
         }
         self.ages.remove(&(message.accepted_ms, sequence));
         if let MessageState::Dead { at_ms } = message.state {
@@ -170,39 +174,39 @@ impl Index {
         }
     }
 
-    pub fn insert_letter(&mut self, letter: &Inbox) {
-        self.outside.insert(letter.outside_id.clone(), letter.number);
-        if matches!(letter.state, LetterState::Parked { .. }) {
-            self.parked.insert(letter.number);
+    pub fn insert_inbound(&mut self, inbound: &InboundRecord) {
+        self.inbound_by_id.insert(inbound.outside_id.clone(), inbound.number);
+        if matches!(inbound.state, InboundState::Parked { .. }) {
+            self.parked.insert(inbound.number);
         }
-        if let Some(due) = self.letter_due(letter) {
-            self.letters_due.insert((due, letter.number));
+        if let Some(due) = self.removal_ms(inbound) {
+            self.inbound_due.insert((due, inbound.number));
         }
     }
 
-    pub fn remove_letter(&mut self, letter: &Inbox) {
-        self.outside.remove(&letter.outside_id);
-        self.parked.remove(&letter.number);
-        if let Some(due) = self.letter_due(letter) {
-            self.letters_due.remove(&(due, letter.number));
+    pub fn remove_inbound(&mut self, inbound: &InboundRecord) {
+        self.inbound_by_id.remove(&inbound.outside_id);
+        self.parked.remove(&inbound.number);
+        if let Some(due) = self.removal_ms(inbound) {
+            self.inbound_due.remove(&(due, inbound.number));
         }
     }
 
     /// Returns when an inbound message is removed. A dropped one has no case to determine its retention, so
     /// it is retained for a calendar year after it was dropped (R-I2).
-    pub fn letter_due(&self, letter: &Inbox) -> Option<i64> {
-        let remembered = letter.received_ms.saturating_add(self.remember_ms);
-        match &letter.state {
-            LetterState::Routing { .. } | LetterState::Parked { .. } => None,
-            LetterState::Taken { .. } => Some(remembered),
-            LetterState::Dropped { at_ms, .. } => Some(remembered.max(year_over_ms(*at_ms, 0))),
+    pub fn removal_ms(&self, inbound: &InboundRecord) -> Option<i64> {
+        let remembered = inbound.received_ms.saturating_add(self.remember_ms);
+        match &inbound.state {
+            InboundState::Routing { .. } | InboundState::Parked { .. } => None,
+            InboundState::Taken { .. } => Some(remembered),
+            InboundState::Dropped { at_ms, .. } => Some(remembered.max(year_over_ms(*at_ms, 0))),
         }
     }
 
     /// Returns the earliest time at which an outgoing message expires or an inbound one is removed.
     pub fn next_due(&self) -> Option<i64> {
         let message = self.expiring.first().map(|(at, _)| *at);
-        let letter = self.letters_due.first().map(|(at, _)| *at);
-        [message, letter].into_iter().flatten().min()
+        let inbound = self.inbound_due.first().map(|(at, _)| *at);
+        [message, inbound].into_iter().flatten().min()
     }
 }

@@ -5,7 +5,7 @@
 //! - [`types`]: commands, events and state. [`settings`]: policies. [`files`]: the module file. `index`:
 //!   derived indexes.
 //! - `turn`: the builder of a decision. `work`: connectors' calls. `requests`: messages from other entities.
-//! - `letters`: inbound messages. `steer`: operator commands and the timer. `policy`: rate limit, back-off
+//! - `letters`: inbound messages. `set_mode`: operator commands and the timer. `policy`: rate limit, back-off
 //!   and circuit breaker.
 //! - [`notes`], `deferred`: external systems that answer asynchronously.
 //!
@@ -17,7 +17,7 @@
 //! - Only the first message of a lane is dispatched (`index`), and no more messages are dispatched at once
 //!   than the settings allow.
 //! - Tokens, sequences, body numbers and inbound message numbers only grow.
-//! - Bodies are stored in rows by number (`crate::entity::Kept`), never in the state or in events.
+//! - Bodies are stored in rows by number (`crate::entity::BodyWrite`), never in the state or in events.
 //! - The only timer is due no later than the first expiry of a message or the first removal of an inbound
 //!   message.
 
@@ -37,22 +37,24 @@ mod work;
 pub(crate) use requests::by_holder;
 pub use settings::{BreakerSettings, Inbound, Order, Rate, Retry, Settings};
 pub use types::{
-    Account, Breaker, CALL_BYTES_MAX, Command, Counts, Ended, Event, Exchanged, ITEMS_MAX, Inbox, Lapse,
-    Lapsed, Lapses, LetterState, MessageState, Mode, Move, NewLetter, Outgoing, PROGRESS_MAX, Part,
-    RECEIVED_MAX, REDRIVE_MAX, Received, Reply, Root, Said, Settled, SubAnswer, SubAsk, SubRequest, TAKE_MAX,
-    Take, Token, UNHEARD_MAX, Verdict, Which,
+    Breaker, CALL_BYTES_MAX, Command, Counts, Ended, Event, Exchanged, FlowState, ITEMS_MAX, InboundRecord,
+    InboundState, Lapse, Lapsed, Lapses, MessageState, Mode, Move, NewInbound, NewSubRequest, Outgoing,
+    PROGRESS_MAX, Part, RECEIVED_MAX, REDRIVE_MAX, Received, Reply, Root, Selection, Settled, SubAnswer,
+    SubRequest, TAKE_MAX, Take, Token, UNACKED_MAX, Verdict, VerdictKind,
 };
 
 use crate::{
     access,
-    entity::{Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row},
+    entity::{
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
+    },
     exchange::{BodyRef, Content},
     level,
     message::Message,
     rows,
 };
 use index::{Index, Messages};
-use notes::{Note, Pasts};
+use notes::{EndedMessages, Note};
 use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -64,8 +66,8 @@ pub struct Channel {
     /// The backlog, keyed by sequence.
     messages: Messages,
     /// The inbound messages, keyed by number.
-    letters: BTreeMap<u64, Arc<Inbox>>,
-    pasts: Pasts,
+    inbound: BTreeMap<u64, Arc<InboundRecord>>,
+    pasts: EndedMessages,
     /// Indexes derived from the other fields.
     index: Index,
 }
@@ -91,8 +93,8 @@ impl Channel {
     }
 
     /// Returns the inbound messages that are parked, being routed, or remembered for deduplication.
-    pub fn letters(&self) -> impl Iterator<Item = &Inbox> {
-        self.letters.values().map(Arc::as_ref)
+    pub fn inbound(&self) -> impl Iterator<Item = &InboundRecord> {
+        self.inbound.values().map(Arc::as_ref)
     }
 
     /// Returns the dead letters, oldest first.
@@ -111,7 +113,7 @@ impl Channel {
             out: count(self.index.out.len()),
             asking: count(self.index.asking.len()),
             dead: count(self.index.dead.len()),
-            letters: count(self.letters.len()),
+            letters: count(self.inbound.len()),
             parked: count(self.index.parked.len()),
             oldest_ms: self.index.ages.first().map(|(at, _)| *at),
             awaiting: count(self.index.awaiting.len()),
@@ -139,14 +141,14 @@ impl Channel {
         }
     }
 
-    fn put_letter(&mut self, letter: &Arc<Inbox>) {
-        if let Some(old) = self.letters.get(&letter.number) {
-            self.index.remove_letter(old);
+    fn put_inbound(&mut self, letter: &Arc<InboundRecord>) {
+        if let Some(old) = self.inbound.get(&letter.number) {
+            self.index.remove_inbound(old);
         }
         self.root.last_letter = self.root.last_letter.max(letter.number);
         self.count_body(&letter.body);
-        self.index.insert_letter(letter);
-        self.letters.insert(letter.number, Arc::clone(letter));
+        self.index.insert_inbound(letter);
+        self.inbound.insert(letter.number, Arc::clone(letter));
     }
 
     /// Advances the last body number past `body`, if this channel stores it.
@@ -157,7 +159,7 @@ impl Channel {
     }
 
     fn reindex(&mut self) {
-        self.index = Index::of(self.settings.as_deref(), &self.messages, &self.letters);
+        self.index = Index::of(self.settings.as_deref(), &self.messages, &self.inbound);
     }
 }
 
@@ -167,7 +169,7 @@ pub fn message_part(sequence: u64) -> PartName {
 }
 
 /// Returns the name of an inbound message's part.
-pub fn letter_part(number: u64) -> PartName {
+pub fn inbound_part(number: u64) -> PartName {
     format!("letter:{number:020}")
 }
 
@@ -191,8 +193,8 @@ impl Entity for Channel {
             root: Root::default(),
             settings: None,
             messages: BTreeMap::new(),
-            letters: BTreeMap::new(),
-            pasts: Pasts::default(),
+            inbound: BTreeMap::new(),
+            pasts: EndedMessages::default(),
             index: Index::default(),
         }
     }
@@ -206,12 +208,12 @@ impl Entity for Channel {
             Command::Configure { settings } => self.configure(settings, context),
             Command::Exchange { verdicts, take } => self.exchange(verdicts, *take, context),
             Command::Lapse { lapsed, term } => self.lapse(lapsed, *term, context),
-            Command::Receive { letters } => self.receive_letters(letters, context),
-            Command::Steer { mode, reason } => self.steer(*mode, reason, context),
+            Command::Receive { letters: inbound } => self.receive_inbound(inbound, context),
+            Command::Steer { mode, reason } => self.set_mode(*mode, reason, context),
             Command::Redrive { which } => self.redrive(which, context),
             Command::Discard { which, reason } => self.discard(which, reason, context),
-            Command::AssignLetter { letter, case } => self.assign_letter(*letter, case, context),
-            Command::DropLetter { letter, reason } => self.drop_letter(*letter, reason, context),
+            Command::AssignLetter { letter, case } => self.assign_inbound(*letter, case, context),
+            Command::DropLetter { letter, reason } => self.drop_inbound(*letter, reason, context),
             Command::Note { notes } => self.note(notes, context),
         }
     }
@@ -262,11 +264,11 @@ impl Entity for Channel {
                 self.take_out(*from);
                 self.put(message);
             }
-            Event::LetterMoved { letter } => self.put_letter(letter),
+            Event::LetterMoved { letter } => self.put_inbound(letter),
             Event::LettersForgotten { numbers, .. } => {
                 for number in numbers {
-                    if let Some(old) = self.letters.remove(number) {
-                        self.index.remove_letter(&old);
+                    if let Some(old) = self.inbound.remove(number) {
+                        self.index.remove_inbound(&old);
                     }
                 }
             }
@@ -290,8 +292,8 @@ impl Entity for Channel {
             Event::Configured { .. } => vec![SETTINGS_PART.to_owned()],
             Event::Ended(ended) => vec![message_part(ended.sequence)],
             Event::Redriven { from, message } => vec![message_part(*from), message_part(message.sequence)],
-            Event::LetterMoved { letter } => vec![letter_part(letter.number)],
-            Event::LettersForgotten { numbers, .. } => numbers.iter().copied().map(letter_part).collect(),
+            Event::LetterMoved { letter } => vec![inbound_part(letter.number)],
+            Event::LettersForgotten { numbers, .. } => numbers.iter().copied().map(inbound_part).collect(),
             Event::Remembered { past, forgotten } => {
                 forgotten.iter().copied().chain([past.number]).map(past_part).collect()
             }
@@ -323,7 +325,7 @@ impl Entity for Channel {
         let number: u64 = number.parse().ok()?;
         match kind {
             "message" => self.messages.get(&number).cloned().map(Part::Message),
-            "letter" => self.letters.get(&number).cloned().map(Part::Letter),
+            "letter" => self.inbound.get(&number).cloned().map(Part::Letter),
             "past" => self.pasts.by_number.get(&number).cloned().map(Part::Past),
             _ => None,
         }
@@ -337,7 +339,7 @@ impl Entity for Channel {
                     channel.messages.insert(message.sequence, message);
                 }
                 Part::Letter(letter) => {
-                    channel.letters.insert(letter.number, letter);
+                    channel.inbound.insert(letter.number, letter);
                 }
                 Part::Settings(settings) => channel.settings = Some(settings),
                 Part::Past(past) => channel.pasts.put(&past, &[]),
@@ -355,8 +357,8 @@ impl Entity for Channel {
                 Some(MessageState::Dead { at_ms }) => Some(rows::channel_dead(*at_ms, number)),
                 _ => None,
             },
-            "letter" => match self.letters.get(&number).map(|letter| &letter.state) {
-                Some(LetterState::Parked { since_ms, .. }) => Some(rows::channel_parked(*since_ms, number)),
+            "letter" => match self.inbound.get(&number).map(|letter| &letter.state) {
+                Some(InboundState::Parked { since_ms, .. }) => Some(rows::channel_parked(*since_ms, number)),
                 _ => None,
             },
             _ => None,
@@ -366,26 +368,27 @@ impl Entity for Channel {
 
     /// Returns the bodies to write and delete. A call's bodies are matched by SHA-256 to the numbers that its
     /// events assign.
-    fn kept<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<Kept<'a>> {
-        let brought: Vec<&'a Content> = match input {
+    fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<BodyWrite<'a>> {
+        let submitted: Vec<&'a Content> = match input {
             Input::Command(Command::Exchange { verdicts, .. }) => {
                 verdicts.iter().flat_map(|verdict| verdict.said.bodies()).collect()
             }
-            Input::Command(Command::Receive { letters }) => {
-                letters.iter().map(|letter| &letter.body).collect()
+            Input::Command(Command::Receive { letters: inbound }) => {
+                inbound.iter().map(|letter| &letter.body).collect()
             }
             Input::Command(Command::Note { notes }) => notes.iter().filter_map(Note::body).collect(),
             Input::Command(_) | Input::Message(_) | Input::Timer => Vec::new(),
         };
-        let digests: Vec<[u8; 32]> = brought.iter().map(|content| content.sha256()).collect();
-        let mut kept: BTreeMap<u64, Kept<'a>> = BTreeMap::new();
+        let digests: Vec<[u8; 32]> = submitted.iter().map(|content| content.sha256()).collect();
+        let mut body_writes: BTreeMap<u64, BodyWrite<'a>> = BTreeMap::new();
         let mut put = |body: &BodyRef| {
             let own = body.holder.kind == Kind::Channel && body.holder.id == self.id;
             if own
                 && body.number > self.root.last_body
                 && let Some(at) = digests.iter().position(|digest| *digest == body.sha256)
             {
-                kept.insert(body.number, Kept { number: body.number, body: Some(&brought[at].0) });
+                body_writes
+                    .insert(body.number, BodyWrite { number: body.number, body: Some(&submitted[at].0) });
             }
         };
         for event in events {
@@ -416,10 +419,11 @@ impl Entity for Channel {
             if let Event::LettersForgotten { bodies: gone, .. } | Event::BodiesForgotten { numbers: gone } =
                 event
             {
-                kept.extend(gone.iter().map(|number| (*number, Kept { number: *number, body: None })));
+                body_writes
+                    .extend(gone.iter().map(|number| (*number, BodyWrite { number: *number, body: None })));
             }
         }
-        kept.into_values().collect()
+        body_writes.into_values().collect()
     }
 
     fn no_reply() -> Reply {

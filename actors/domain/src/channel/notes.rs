@@ -1,7 +1,7 @@
 //! The connector notes and stored state for an external system that answers asynchronously through a queue.
 //! The decisions are in `later`.
 
-use super::{NewLetter, Token};
+use super::{NewInbound, Token};
 use crate::{
     exchange::{BodyRef, Content},
     file::FileId,
@@ -12,7 +12,7 @@ use std::{collections::BTreeMap, sync::Arc};
 /// The maximum number of external ids retained per message: its first and its most recent ones.
 pub const IDS_MAX: usize = 4;
 /// The number of answers per message that are remembered to detect duplicates.
-pub const HEARD_MAX: usize = 16;
+pub const ANSWERS_MAX: usize = 16;
 /// The number of ended messages whose external ids are remembered, about a busy day's worth. An answer to an
 /// older one is parked.
 pub const PASTS_MAX: usize = 100_000;
@@ -35,11 +35,11 @@ pub enum Note {
         outside_id: String,
         answer_id: String,
     },
-    Answer(Came),
+    Answer(AsyncAnswer),
     /// Submits an inbound message. A reason code in `parked` parks it. If `settled` is set and it names no
     /// case, it needs no person's attention.
     Letter {
-        letter: NewLetter,
+        letter: NewInbound,
         files: Vec<FileId>,
         parked: String,
         settled: bool,
@@ -57,7 +57,7 @@ impl Note {
     pub fn body(&self) -> Option<&Content> {
         match self {
             Self::Leaves { body, .. } => Some(body),
-            Self::Answer(came) => came.body.as_ref(),
+            Self::Answer(answer) => answer.body.as_ref(),
             Self::Letter { letter, .. } => Some(&letter.body),
             Self::Find { .. } | Self::Poll { .. } => None,
         }
@@ -67,7 +67,7 @@ impl Note {
     pub fn files(&self) -> &[FileId] {
         match self {
             Self::Leaves { file, .. } => file.as_slice(),
-            Self::Answer(Came { files, .. }) | Self::Letter { files, .. } => files,
+            Self::Answer(AsyncAnswer { files, .. }) | Self::Letter { files, .. } => files,
             Self::Find { .. } | Self::Poll { .. } => &[],
         }
     }
@@ -75,7 +75,7 @@ impl Note {
 
 /// An external system's asynchronous answer to a message.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Came {
+pub struct AsyncAnswer {
     /// The external id of the message being answered.
     pub outside_id: String,
     /// The answer's own id, used to detect duplicates.
@@ -113,7 +113,7 @@ pub struct Postponed {
 
 /// The result of one note.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Noted {
+pub struct NoteResult {
     /// The reason code if the note was refused, or empty if it was accepted.
     pub reason: String,
     pub duplicate: bool,
@@ -126,20 +126,20 @@ pub struct Noted {
 
 /// A message's state in an asynchronous exchange with the external system.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Outside {
+pub struct ExternalState {
     /// The message's external ids, oldest first, at most [`IDS_MAX`].
     pub ids: Vec<String>,
     /// The body sent under the latest external id. `None` if that id is retired or there is none.
     pub left: Option<BodyRef>,
     /// The files that the message's bodies refer to, which the channel holds.
     pub files: Vec<FileId>,
-    /// The SHA-256 prefixes of the ids of the answers received, at most [`HEARD_MAX`].
+    /// The SHA-256 prefixes of the ids of the answers received, at most [`ANSWERS_MAX`].
     pub heard: Vec<u64>,
     /// The number of consecutive times the message was postponed.
     pub postponed: u32,
 }
 
-impl Outside {
+impl ExternalState {
     /// Returns the external id to use when resending, unless it is retired.
     pub fn current(&self) -> Option<&str> {
         self.left.as_ref().and(self.ids.last()).map(String::as_str)
@@ -158,7 +158,7 @@ impl Outside {
 
 /// The record of an ended message, retained to recognise late or duplicate answers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Past {
+pub struct EndedMessage {
     /// The record's number, assigned in the order in which messages ended.
     pub number: u64,
     pub id: String,
@@ -180,19 +180,19 @@ pub struct Poller {
 
 /// The remembered records of ended messages.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Pasts {
-    pub by_number: BTreeMap<u64, Arc<Past>>,
-    pub named: BTreeMap<String, u64>,
+pub(super) struct EndedMessages {
+    pub by_number: BTreeMap<u64, Arc<EndedMessage>>,
+    pub by_external_id: BTreeMap<String, u64>,
 }
 
-impl Pasts {
-    pub fn put(&mut self, past: &Arc<Past>, forgotten: &[u64]) {
+impl EndedMessages {
+    pub fn put(&mut self, past: &Arc<EndedMessage>, forgotten: &[u64]) {
         for old in forgotten.iter().filter_map(|number| self.by_number.remove(number)) {
             for id in &old.ids {
-                self.named.remove(id);
+                self.by_external_id.remove(id);
             }
         }
-        self.named.extend(past.ids.iter().map(|id| (id.clone(), past.number)));
+        self.by_external_id.extend(past.ids.iter().map(|id| (id.clone(), past.number)));
         self.by_number.insert(past.number, Arc::clone(past));
     }
 }
@@ -201,11 +201,11 @@ impl Pasts {
 #[derive(Default)]
 pub(super) struct Recent {
     /// The newly assigned external ids, with their messages' sequences.
-    pub named: BTreeMap<String, u64>,
-    pub pasts: Vec<Arc<Past>>,
+    pub by_external_id: BTreeMap<String, u64>,
+    pub pasts: Vec<Arc<EndedMessage>>,
     /// The number of oldest records evicted.
     pub forgotten: usize,
     /// The new inbound messages' numbers and SHA-256 digests, keyed by external id.
-    pub letters: BTreeMap<String, (u64, [u8; 32])>,
+    pub inbound: BTreeMap<String, (u64, [u8; 32])>,
     pub poller: Option<Option<Poller>>,
 }

@@ -1,10 +1,10 @@
 //! A channel's policies as pure functions: rate limit, back-off and circuit breaker. Their state is in
-//! [`Account`] and in each message. Both are written by commits that happen anyway, so a new leader continues
+//! [`FlowState`] and in each message. Both are written by commits that happen anyway, so a new leader continues
 //! where the old one stopped.
 
 use super::{
     settings::{BreakerSettings, Rate, Retry, Settings},
-    types::{Account, Breaker},
+    types::{Breaker, FlowState},
 };
 
 /// Applies the rate limit to one more message. Returns the limiter's new state if the message may be sent
@@ -39,14 +39,14 @@ fn div_up(value: i64, by: i64) -> i64 {
 
 /// Returns the delay after the `attempts`-th failure. It is random between half and all of the exponential
 /// back-off, so that messages that failed together are not retried together.
-pub(super) fn back_off(retry: &Retry, attempts: u32, chance: u64) -> i64 {
+pub(super) fn back_off(retry: &Retry, attempts: u32, random: u64) -> i64 {
     let doubled = u64::from(retry.base_ms) << attempts.saturating_sub(1).min(31);
     let whole = doubled.min(u64::from(retry.max_ms)).max(1);
     let half = whole / 2;
-    i64::try_from(half + chance % (whole - half + 1)).unwrap_or(i64::MAX)
+    i64::try_from(half + random % (whole - half + 1)).unwrap_or(i64::MAX)
 }
 
-impl Account {
+impl FlowState {
     /// Returns how many messages the circuit breaker allows in flight, or `Err` with the time until which it
     /// allows none.
     pub(super) fn permits(&self, settings: &Settings, now_ms: i64) -> Result<usize, i64> {
@@ -118,8 +118,8 @@ mod tests {
     fn back_off_doubles_within_its_bounds() {
         let retry = Retry { attempts: 9, base_ms: 100, max_ms: 1_000 };
         for (attempts, whole) in [(1, 100), (2, 200), (4, 800), (5, 1_000), (40, 1_000)] {
-            for chance in [0, 1, 77, u64::MAX] {
-                let pause = back_off(&retry, attempts, chance);
+            for random in [0, 1, 77, u64::MAX] {
+                let pause = back_off(&retry, attempts, random);
                 assert!((whole / 2..=whole).contains(&pause), "{attempts}: {pause}");
             }
         }
@@ -130,7 +130,7 @@ mod tests {
     fn a_breaker_opens_longer_each_time_and_closes_on_an_answer() {
         let own = BreakerSettings { failures: 2, open_ms: 10, open_max_ms: 25, probes: 1 };
         let settings = Settings { breaker: Some(own), ..Settings::default() };
-        let mut account = Account::default();
+        let mut account = FlowState::default();
         account.failed(Some(&own), 0);
         assert_eq!(account.permits(&settings, 0), Ok(usize::MAX));
         account.failed(Some(&own), 0);

@@ -2,8 +2,8 @@
 //! answers to subrequests, acknowledgements of inbound messages, and deletions of bodies.
 
 use super::{
-    Channel, Event, LetterState, MessageState, Mode, Move, Outgoing, Reply, SubAnswer,
-    turn::{Turn, cut},
+    Channel, Event, InboundState, MessageState, Mode, Move, Outgoing, Reply, SubAnswer,
+    turn::{Turn, truncate},
 };
 use crate::{
     entity::{Context, Decision, EntityRef, Kind, Refusal, Send},
@@ -36,13 +36,13 @@ impl Channel {
             (Message::ChannelAnswer(answer), Kind::Channel) => {
                 let what = SubAnswer {
                     outcome: one_line(&answer.outcome),
-                    summary: cut(&answer.summary),
+                    summary: truncate(&answer.summary),
                     body: answer.body.clone(),
                     others: answer.others.clone(),
                 };
                 self.sub_answered(source, &answer.id, what, context)
             }
-            (Message::LetterTaken { number }, Kind::Case) => self.letter_taken(source, *number, context),
+            (Message::LetterTaken { number }, Kind::Case) => self.inbound_taken(source, *number, context),
             (Message::ForgetBodies { numbers }, Kind::Case) => self.forget(source, numbers, context),
             (Message::FileNoted, Kind::File) => Ok(Turn::begin(self, context)?.finish(Reply::None)),
             (Message::ChannelRequest(request), Kind::Feed) => self.accept(source, request, context),
@@ -52,14 +52,16 @@ impl Channel {
             (Message::Refused { reason, of }, _) => match of.as_ref() {
                 Message::ChannelRequest(request) => {
                     let what = SubAnswer {
-                        outcome: Outcome::Refused { reason: cut(reason) },
+                        outcome: Outcome::Refused { reason: truncate(reason) },
                         summary: String::new(),
                         body: None,
                         others: Vec::new(),
                     };
                     self.sub_answered(source, &request.id, what, context)
                 }
-                Message::ChannelLetter(letter) => self.letter_refused(source, letter.number, reason, context),
+                Message::ChannelLetter(letter) => {
+                    self.inbound_refused(source, letter.number, reason, context)
+                }
                 _ => Err(unexpected()),
             },
             _ => Err(unexpected()),
@@ -109,7 +111,7 @@ impl Channel {
             subs: Vec::new(),
             failure: String::new(),
             received: Vec::new(),
-            outside: super::notes::Outside::default(),
+            outside: super::notes::ExternalState::default(),
         };
         turn.put(message, Move::Accepted);
         Ok(turn.finish(Reply::None))
@@ -174,7 +176,7 @@ impl Channel {
         Ok(turn.finish(Reply::None))
     }
 
-    fn letter_taken(
+    fn inbound_taken(
         &self,
         source: &EntityRef,
         number: u64,
@@ -183,12 +185,12 @@ impl Channel {
         let mut turn = Turn::begin(self, context)?;
         let letter = self.routing(source, number)?;
         turn.release(&letter.files);
-        let state = LetterState::Taken { case: source.id.clone(), at_ms: turn.now_ms };
-        turn.put_letter(super::Inbox { state, ..letter.clone() });
+        let state = InboundState::Taken { case: source.id.clone(), at_ms: turn.now_ms };
+        turn.put_inbound(super::InboundRecord { state, ..letter.clone() });
         Ok(turn.finish(Reply::None))
     }
 
-    fn letter_refused(
+    fn inbound_refused(
         &self,
         source: &EntityRef,
         number: u64,
@@ -197,18 +199,18 @@ impl Channel {
     ) -> Result<Decision<Self>, Refusal> {
         let mut turn = Turn::begin(self, context)?;
         let letter = self.routing(source, number)?;
-        let state = LetterState::Parked { reason: cut(reason), since_ms: turn.now_ms };
-        turn.put_letter(super::Inbox { state, ..letter.clone() });
+        let state = InboundState::Parked { reason: truncate(reason), since_ms: turn.now_ms };
+        turn.put_inbound(super::InboundRecord { state, ..letter.clone() });
         Ok(turn.finish(Reply::None))
     }
 
     /// Returns the inbound message `number`, which must be in the routing state for the case `source`.
-    fn routing(&self, source: &EntityRef, number: u64) -> Result<&super::Inbox, Refusal> {
-        let letter = self.letters.get(&number).map(AsRef::as_ref);
+    fn routing(&self, source: &EntityRef, number: u64) -> Result<&super::InboundRecord, Refusal> {
+        let letter = self.inbound.get(&number).map(AsRef::as_ref);
         letter
             .filter(|letter| {
                 source.kind == Kind::Case
-                    && matches!(&letter.state, LetterState::Routing { case } if *case == source.id)
+                    && matches!(&letter.state, InboundState::Routing { case } if *case == source.id)
             })
             .ok_or_else(|| refuse(MESSAGE_UNEXPECTED).with("letter", number.to_string()))
     }
@@ -235,9 +237,9 @@ impl Channel {
 /// Truncates an outcome's reason to one line, like every text stored with a waiting message.
 fn one_line(outcome: &Outcome) -> Outcome {
     match outcome {
-        Outcome::Rejected { reason } => Outcome::Rejected { reason: cut(reason) },
-        Outcome::Discarded { reason } => Outcome::Discarded { reason: cut(reason) },
-        Outcome::Refused { reason } => Outcome::Refused { reason: cut(reason) },
+        Outcome::Rejected { reason } => Outcome::Rejected { reason: truncate(reason) },
+        Outcome::Discarded { reason } => Outcome::Discarded { reason: truncate(reason) },
+        Outcome::Refused { reason } => Outcome::Refused { reason: truncate(reason) },
         Outcome::Answered | Outcome::Expired | Outcome::Withdrawn => outcome.clone(),
     }
 }

@@ -17,7 +17,7 @@ pub const PARALLEL_MAX: u16 = 1_024;
 /// leader's memory; bodies take none.
 pub const DEPTH_MAX: u32 = 100_000;
 /// The upper limit for a channel's inbound messages, including remembered ones; see [`Inbound`].
-pub const LETTERS_MAX: u32 = 100_000;
+pub const INBOUND_MAX: u32 = 100_000;
 /// The upper limit for durations in the settings, other than those in days: a week.
 pub const SPAN_MAX_MS: u32 = 7 * DAY_MS as u32;
 /// The shortest lease. It must allow for network delay and a garbage collection pause.
@@ -138,10 +138,10 @@ impl Settings {
 
     /// Returns all validation problems, with keys as written in the module file.
     pub fn problems(&self) -> Vec<Problem> {
-        let mut find = Finder::default();
+        let mut checker = Checker::default();
         for (key, text) in [("title.ru", &self.title.ru), ("title.en", &self.title.en)] {
             let length = text.chars().count();
-            find.must(
+            checker.must(
                 !text.trim().is_empty()
                     && length <= crate::catalogue::check::TEXT_MAX
                     && !text.chars().any(char::is_control),
@@ -150,49 +150,49 @@ impl Settings {
                 text,
             );
         }
-        find.must(
+        checker.must(
             (1..=CONNECTORS_MAX).contains(&self.connectors.len()),
             "connectors",
             &format!("1 to {CONNECTORS_MAX} ids"),
             self.connectors.len(),
         );
         for (n, id) in self.connectors.iter().enumerate() {
-            find.must(
+            checker.must(
                 is_code(id) && !self.connectors[..n].contains(id),
                 &format!("connectors[{n}]"),
                 "a code named once",
                 id,
             );
         }
-        find.within("parallel", u32::from(self.parallel), 1, u32::from(PARALLEL_MAX));
-        find.within("depth", self.depth, 1, DEPTH_MAX);
-        find.within("lease.ack_ms", self.ack_ms, LEASE_MIN_MS, 60_000);
-        find.within("lease.work_ms", self.work_ms, LEASE_MIN_MS, SPAN_MAX_MS);
+        checker.within("parallel", u32::from(self.parallel), 1, u32::from(PARALLEL_MAX));
+        checker.within("depth", self.depth, 1, DEPTH_MAX);
+        checker.within("lease.ack_ms", self.ack_ms, LEASE_MIN_MS, 60_000);
+        checker.within("lease.work_ms", self.work_ms, LEASE_MIN_MS, SPAN_MAX_MS);
         if let Some(expires_ms) = self.expires_ms {
-            find.within("expires_ms", expires_ms, 1_000, u32::MAX);
+            checker.within("expires_ms", expires_ms, 1_000, u32::MAX);
         }
         if let Some(rate) = &self.rate {
-            find.within("rate.messages", rate.messages, 1, 1_000_000);
-            find.within("rate.per_ms", rate.per_ms, 1, SPAN_MAX_MS);
-            find.within("rate.burst", rate.burst, 1, 100_000);
+            checker.within("rate.messages", rate.messages, 1, 1_000_000);
+            checker.within("rate.per_ms", rate.per_ms, 1, SPAN_MAX_MS);
+            checker.within("rate.burst", rate.burst, 1, 100_000);
         }
-        find.within("retry.attempts", self.retry.attempts, 1, ATTEMPTS_MAX);
-        find.within("retry.base_ms", self.retry.base_ms, 10, SPAN_MAX_MS);
-        find.within("retry.max_ms", self.retry.max_ms, self.retry.base_ms, SPAN_MAX_MS);
+        checker.within("retry.attempts", self.retry.attempts, 1, ATTEMPTS_MAX);
+        checker.within("retry.base_ms", self.retry.base_ms, 10, SPAN_MAX_MS);
+        checker.within("retry.max_ms", self.retry.max_ms, self.retry.base_ms, SPAN_MAX_MS);
         if let Some(breaker) = &self.breaker {
-            find.within("breaker.failures", breaker.failures, 1, 10_000);
-            find.within("breaker.open_ms", breaker.open_ms, 100, SPAN_MAX_MS);
-            find.within("breaker.open_max_ms", breaker.open_max_ms, breaker.open_ms, SPAN_MAX_MS);
-            find.within("breaker.probes", u32::from(breaker.probes), 1, u32::from(PARALLEL_MAX));
+            checker.within("breaker.failures", breaker.failures, 1, 10_000);
+            checker.within("breaker.open_ms", breaker.open_ms, 100, SPAN_MAX_MS);
+            checker.within("breaker.open_max_ms", breaker.open_max_ms, breaker.open_ms, SPAN_MAX_MS);
+            checker.within("breaker.probes", u32::from(breaker.probes), 1, u32::from(PARALLEL_MAX));
         }
-        find.within("inbound.depth", self.inbound.depth, 1, LETTERS_MAX);
-        find.within(
+        checker.within("inbound.depth", self.inbound.depth, 1, INBOUND_MAX);
+        checker.within(
             "inbound.remember_days",
             u32::from(self.inbound.remember_days),
             1,
             u32::from(REMEMBER_DAYS_MAX),
         );
-        find.0
+        checker.0
     }
 }
 
@@ -200,8 +200,8 @@ impl Settings {
 pub fn refusal(problems: &[Problem]) -> Refusal {
     let mut refusal = refuse(CHANNEL_SETTINGS_INVALID);
     for problem in problems.iter().take(crate::catalogue::check::PROBLEMS_MAX) {
-        let told = format!("expected {}, found {}", problem.expected, problem.found);
-        refusal.details.entry(problem.place()).or_insert(told);
+        let detail = format!("expected {}, found {}", problem.expected, problem.found);
+        refusal.details.entry(problem.location()).or_insert(detail);
     }
     refusal
 }
@@ -213,9 +213,9 @@ pub fn is_code(text: &str) -> bool {
 }
 
 #[derive(Default)]
-struct Finder(Vec<Problem>);
+struct Checker(Vec<Problem>);
 
-impl Finder {
+impl Checker {
     fn must(&mut self, holds: bool, key: &str, expected: &str, found: impl std::fmt::Display) {
         if !holds {
             self.0.push(Problem {

@@ -2,8 +2,8 @@
 //! verdict of a call sees the earlier ones, and dispatching sees all of them.
 
 use super::{
-    Account, Channel, Ended, Event, Inbox, MessageState, Move, Outgoing, RECEIVED_MAX, Reply, Settings,
-    SubRequest, Take, Token, notes::Recent, policy, types::TAKE_MAX,
+    Channel, Ended, Event, FlowState, InboundRecord, MessageState, Move, Outgoing, RECEIVED_MAX, Reply,
+    Settings, SubRequest, Take, Token, notes::Recent, policy, types::TAKE_MAX,
 };
 use crate::{
     entity::{Context, Decision, EntityRef, Kind, Origin, Refusal, Send, TimerChange},
@@ -39,7 +39,7 @@ pub(super) struct Turn<'a> {
     pub now_ms: i64,
     pub events: Vec<Event>,
     pub sends: Vec<Send>,
-    pub account: Account,
+    pub account: FlowState,
     pub recent: Recent,
     /// The new states of the messages changed so far. `None` means removed.
     changed: BTreeMap<u64, Option<Arc<Outgoing>>>,
@@ -48,16 +48,16 @@ pub(super) struct Turn<'a> {
     last_sequence: u64,
     last_token: u64,
     last_body: u64,
-    last_letter: u64,
+    last_inbound: u64,
     /// The earliest time at which a changed message expires or a changed inbound message is removed.
     soonest: Option<i64>,
-    chances: u32,
+    random_count: u32,
     room: usize,
 }
 
 /// The result of dispatching: the messages, and when to try again.
 #[derive(Default)]
-pub(super) struct Handed {
+pub(super) struct Dispatched {
     pub messages: Vec<Arc<Outgoing>>,
     pub again_ms: Option<i64>,
 }
@@ -82,9 +82,9 @@ impl<'a> Turn<'a> {
             last_sequence: root.last_sequence,
             last_token: root.last_token,
             last_body: root.last_body,
-            last_letter: root.last_letter,
+            last_inbound: root.last_letter,
             soonest: None,
-            chances: 0,
+            random_count: 0,
             room: ROOM_BYTES,
         })
     }
@@ -107,13 +107,13 @@ impl<'a> Turn<'a> {
         self.last_sequence
     }
 
-    pub fn next_letter(&mut self) -> u64 {
-        self.last_letter += 1;
-        self.last_letter
+    pub fn next_inbound(&mut self) -> u64 {
+        self.last_inbound += 1;
+        self.last_inbound
     }
 
     /// Assigns a number to a body, which the runtime then writes (`Entity::kept`).
-    pub fn keep(&mut self, content: &Content) -> BodyRef {
+    pub fn store_body(&mut self, content: &Content) -> BodyRef {
         self.last_body += 1;
         self.spend(content.0.len());
         BodyRef::of(&self.channel.this(), self.last_body, content)
@@ -124,7 +124,7 @@ impl<'a> Turn<'a> {
     /// last, whose hash and length remain in the journal.
     pub fn receive(&mut self, message: &Outgoing, content: &Content) -> Vec<BodyRef> {
         let mut received = message.received.clone();
-        if received.iter().any(|have| have.prove(&content.0).is_ok()) {
+        if received.iter().any(|have| have.verify(&content.0).is_ok()) {
             return received;
         }
         if received.len() >= RECEIVED_MAX
@@ -132,7 +132,7 @@ impl<'a> Turn<'a> {
         {
             self.events.push(Event::BodiesForgotten { numbers: vec![last.number] });
         }
-        received.push(self.keep(content));
+        received.push(self.store_body(content));
         received
     }
 
@@ -149,9 +149,9 @@ impl<'a> Turn<'a> {
     }
 
     /// Returns a pseudo-random number that is the same on a retry.
-    pub fn chance(&mut self) -> u64 {
-        self.chances += 1;
-        self.context.chance(self.chances)
+    pub fn random(&mut self) -> u64 {
+        self.random_count += 1;
+        self.context.random(self.random_count)
     }
 
     /// Refuses unless the commit has room for `bytes` more.
@@ -172,7 +172,7 @@ impl<'a> Turn<'a> {
     pub fn put(&mut self, message: Outgoing, why: Move) -> Arc<Outgoing> {
         let message = Arc::new(message);
         self.spend(weight(&message));
-        self.lay(&message);
+        self.overlay(&message);
         self.events.push(Event::Moved { message: Arc::clone(&message), why });
         message
     }
@@ -190,12 +190,12 @@ impl<'a> Turn<'a> {
         let sequence = self.next_sequence();
         let message = Arc::new(Outgoing { sequence, ..message });
         self.changed.insert(from, None);
-        self.lay(&message);
+        self.overlay(&message);
         self.events.push(Event::Redriven { from, message });
         true
     }
 
-    fn lay(&mut self, message: &Arc<Outgoing>) {
+    fn overlay(&mut self, message: &Arc<Outgoing>) {
         self.leave(message.sequence);
         if matches!(message.state, MessageState::Out { .. }) {
             self.out += 1;
@@ -288,37 +288,37 @@ impl<'a> Turn<'a> {
     /// Records a failed attempt, after which the message is retried later or becomes a dead letter. If
     /// `outside` is set, the external system is at fault and the circuit breaker counts the failure, unless
     /// the message was withdrawn.
-    pub fn fail(&mut self, message: &Outgoing, reason: &str, not_before_ms: i64, outside: bool) {
-        if outside && !message.withdrawn {
+    pub fn fail(&mut self, message: &Outgoing, reason: &str, not_before_ms: i64, external: bool) {
+        if external && !message.withdrawn {
             self.account.failed(self.settings.breaker.as_ref(), self.now_ms);
         }
         let attempts = message.attempts.saturating_add(1);
-        let failed = Outgoing { attempts, unheard: 0, failure: cut(reason), ..message.clone() };
+        let failed = Outgoing { attempts, unheard: 0, failure: truncate(reason), ..message.clone() };
         if self.ends_instead(&failed) {
             return;
         }
         // Report the failure to the case, so that an officer can see why a notice did not arrive.
         if message.source.kind == Kind::Case && crate::notice::number_of(&message.id).is_some() {
             self.spend(FRAME_BYTES + failed.failure.len());
-            let told = Message::ChannelProgress { id: message.id.clone(), text: failed.failure.clone() };
-            self.sends.push(Send { target: message.source.clone(), message: told });
+            let progress = Message::ChannelProgress { id: message.id.clone(), text: failed.failure.clone() };
+            self.sends.push(Send { target: message.source.clone(), message: progress });
         }
         if attempts >= self.settings.retry.attempts {
             let state = MessageState::Dead { at_ms: self.now_ms };
             self.put(Outgoing { state, ..failed }, Move::Buried);
             return;
         }
-        let chance = self.chance();
-        let pause = policy::back_off(&self.settings.retry, attempts, chance);
+        let random = self.random();
+        let pause = policy::back_off(&self.settings.retry, attempts, random);
         let until_ms = self.now_ms.saturating_add(pause).max(not_before_ms);
         self.put(Outgoing { state: MessageState::Delayed { until_ms }, ..failed }, Move::Failed);
     }
 
-    pub fn put_letter(&mut self, letter: Inbox) -> Arc<Inbox> {
+    pub fn put_inbound(&mut self, letter: InboundRecord) -> Arc<InboundRecord> {
         // The data is stored three times: in the event, the part and the message to the case.
         let texts = letter.subject.len() + letter.outside_id.len() + letter.about.len() + letter.kind.len();
         self.spend(3 * (FRAME_BYTES + REF_BYTES + texts));
-        self.due(self.channel.index.letter_due(&letter));
+        self.due(self.channel.index.removal_ms(&letter));
         let letter = Arc::new(letter);
         self.events.push(Event::LetterMoved { letter: Arc::clone(&letter) });
         letter
@@ -326,10 +326,10 @@ impl<'a> Turn<'a> {
 
     /// Dispatches the next messages to a connector, as far as ordering, rate limit, circuit breaker and free
     /// slots allow. The origin's workstation identifies the connector's process.
-    pub fn hand_out(&mut self, take: Take, to: &Origin) -> Handed {
-        let mut handed = Handed::default();
+    pub fn dispatch(&mut self, take: Take, to: &Origin) -> Dispatched {
+        let mut dispatched = Dispatched::default();
         if take.messages == 0 || self.channel.root.mode == super::Mode::Paused {
-            return handed;
+            return dispatched;
         }
         let mut again = Vec::new();
         let permits = self.account.permits(self.settings, self.now_ms).unwrap_or_else(|until_ms| {
@@ -341,7 +341,7 @@ impl<'a> Turn<'a> {
         let mut bytes = 0_u64;
         for sequence in if limit > 0 { self.candidates(limit) } else { BTreeSet::new() } {
             let Some(message) = self.get(sequence).cloned() else { continue };
-            if handed.messages.len() >= limit {
+            if dispatched.messages.len() >= limit {
                 break;
             }
             if !self.has_room_for(&message) {
@@ -355,7 +355,7 @@ impl<'a> Turn<'a> {
             }
             bytes += u64::from(message.body.bytes);
             // The message is stored twice: in the event and in the reply.
-            if (!handed.messages.is_empty() && bytes > u64::from(take.bytes))
+            if (!dispatched.messages.is_empty() && bytes > u64::from(take.bytes))
                 || 2 * weight(&message) > self.room
             {
                 break;
@@ -383,11 +383,11 @@ impl<'a> Turn<'a> {
                 Move::HandedOut,
             );
             self.spend(weight(&message));
-            handed.messages.push(message);
+            dispatched.messages.push(message);
         }
         again.extend(self.first_delayed());
-        handed.again_ms = again.into_iter().min();
-        handed
+        dispatched.again_ms = again.into_iter().min();
+        dispatched
     }
 
     /// Returns the sequences of the next messages that may be dispatched.
@@ -402,7 +402,7 @@ impl<'a> Turn<'a> {
         for (sequence, message) in &self.changed {
             let lane = self.channel.messages.get(sequence).and_then(|old| index.lane(old));
             let head = match lane.and_then(|lane| index.lanes.get(lane)) {
-                Some(lane) => lane.iter().find(|at| self.get(**at).is_some_and(|m| stands(m))).copied(),
+                Some(lane) => lane.iter().find(|at| self.get(**at).is_some_and(|m| in_lane(m))).copied(),
                 None => message.as_ref().map(|message| message.sequence),
             };
             let head = head.filter(|head| {
@@ -451,13 +451,13 @@ impl<'a> Turn<'a> {
     }
 
     /// Sends a message to a case.
-    pub fn tell(&mut self, case: &str, message: Message) {
+    pub fn send_to_case(&mut self, case: &str, message: Message) {
         self.sends.push(Send { target: EntityRef { kind: Kind::Case, id: case.to_owned() }, message });
     }
 }
 
 /// Returns true if the message is still in its lane, i.e. is not a dead letter.
-fn stands(message: &Outgoing) -> bool {
+fn in_lane(message: &Outgoing) -> bool {
     !matches!(message.state, MessageState::Dead { .. })
 }
 
@@ -489,6 +489,6 @@ pub(super) fn weight(message: &Outgoing) -> usize {
 }
 
 /// Truncates a text to the one-line limit used for texts stored with a message.
-pub(super) fn cut(text: &str) -> String {
+pub(super) fn truncate(text: &str) -> String {
     text.chars().take(LINE_MAX).collect()
 }

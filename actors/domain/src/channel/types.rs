@@ -5,11 +5,11 @@
 //! message part's bytes are contained in its event's bytes.
 
 use super::{
-    notes::{Note, Noted, Outside, Past, Poller, Postponed},
+    notes::{EndedMessage, ExternalState, Note, NoteResult, Poller, Postponed},
     settings::Settings,
 };
 use crate::{
-    command::{CONNECTOR, KEEPERS, NODE, begins, completes, rows},
+    command::{ADMINS, CONNECTOR, NODE, begins, completes, rows},
     entity::{EntityRef, Principal},
     exchange::{BodyRef, Content, Outcome},
     file::FileId,
@@ -30,7 +30,7 @@ pub const REDRIVE_MAX: usize = 64;
 /// The maximum number of progress reports per delivery. Each costs a commit and a message to the case.
 pub const PROGRESS_MAX: u32 = 32;
 /// The number of consecutive unacknowledged deliveries that count as one failed attempt.
-pub const UNHEARD_MAX: u32 = 8;
+pub const UNACKED_MAX: u32 = 8;
 /// The maximum number of distinct failure responses stored per message: the default attempt limit.
 pub const RECEIVED_MAX: usize = 8;
 /// The longest retry delay that a connector may request.
@@ -80,13 +80,13 @@ pub enum Command {
     /// A node reports expired delivery leases. `term` is that of the leader that timed them.
     Lapse { lapsed: Vec<Lapsed>, term: u64 },
     /// A connector submits inbound messages from the external system.
-    Receive { letters: Vec<NewLetter> },
+    Receive { letters: Vec<NewInbound> },
     /// An operator pauses, resumes or drains the channel.
     Steer { mode: Mode, reason: String },
     /// Retries the selected dead letters.
-    Redrive { which: Which },
+    Redrive { which: Selection },
     /// Discards the selected dead letters and answers their requesters.
-    Discard { which: Which, reason: String },
+    Discard { which: Selection, reason: String },
     /// Routes a parked inbound message to this case.
     AssignLetter { letter: u64, case: String },
     /// Drops a parked inbound message that belongs to no case.
@@ -97,20 +97,20 @@ pub enum Command {
 
 rows! { Command {
     // An operator must be able to change and to stop a channel at any time.
-    Self::Configure { .. } => completes(&["/okno.v1.ChannelService/InstallModule"], KEEPERS),
+    Self::Configure { .. } => completes(&["/okno.v1.ChannelService/InstallModule"], ADMINS),
     // Dispatching counts as completion, because it empties the backlog.
     Self::Exchange { .. } =>
         completes(&["/okno.v1.Connectors/PullMessages", "/okno.v1.Connectors/SettleMessages"], CONNECTOR),
     Self::Lapse { .. } => completes(&[], NODE),
     // Inbound messages can wait, because their sender retains them until we accept them.
     Self::Receive { .. } => begins(&["/okno.v1.Connectors/BringLetters"], CONNECTOR),
-    Self::Steer { mode: Mode::Paused, .. } => completes(&["/okno.v1.ChannelService/PauseChannel"], KEEPERS),
-    Self::Steer { mode: Mode::Open, .. } => completes(&["/okno.v1.ChannelService/ResumeChannel"], KEEPERS),
-    Self::Steer { mode: Mode::Draining, .. } => completes(&["/okno.v1.ChannelService/DrainChannel"], KEEPERS),
-    Self::Redrive { .. } => completes(&["/okno.v1.ChannelService/RedriveDeadLetters"], KEEPERS),
-    Self::Discard { .. } => completes(&["/okno.v1.ChannelService/DiscardDeadLetters"], KEEPERS),
-    Self::AssignLetter { .. } => completes(&["/okno.v1.ChannelService/AssignLetter"], KEEPERS),
-    Self::DropLetter { .. } => completes(&["/okno.v1.ChannelService/DropLetter"], KEEPERS),
+    Self::Steer { mode: Mode::Paused, .. } => completes(&["/okno.v1.ChannelService/PauseChannel"], ADMINS),
+    Self::Steer { mode: Mode::Open, .. } => completes(&["/okno.v1.ChannelService/ResumeChannel"], ADMINS),
+    Self::Steer { mode: Mode::Draining, .. } => completes(&["/okno.v1.ChannelService/DrainChannel"], ADMINS),
+    Self::Redrive { .. } => completes(&["/okno.v1.ChannelService/RedriveDeadLetters"], ADMINS),
+    Self::Discard { .. } => completes(&["/okno.v1.ChannelService/DiscardDeadLetters"], ADMINS),
+    Self::AssignLetter { .. } => completes(&["/okno.v1.ChannelService/AssignLetter"], ADMINS),
+    Self::DropLetter { .. } => completes(&["/okno.v1.ChannelService/DropLetter"], ADMINS),
     Self::Note { .. } => completes(&["/okno.v1.Connectors/NoteMessages"], CONNECTOR).since(level::STATE),
 } }
 
@@ -129,11 +129,11 @@ pub struct Verdict {
     /// Our message id.
     pub id: String,
     pub token: Token,
-    pub said: Said,
+    pub said: VerdictKind,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Said {
+pub enum VerdictKind {
     /// The request succeeded. `body` is the answer as received.
     Complete { summary: String, body: Option<Content> },
     /// The attempt failed and may be retried. Any response in `body` is stored.
@@ -143,14 +143,14 @@ pub enum Said {
     /// The connector is still working on the message.
     Progress { text: String },
     /// Sends subrequests to other channels. The message is dispatched again once all are answered.
-    Ask { requests: Vec<SubAsk> },
+    Ask { requests: Vec<NewSubRequest> },
     /// The external system accepted the message and will answer later. Requires [`level::STATE`].
     Await,
     /// The message cannot be sent now, but no attempt is used up. Requires [`level::STATE`].
     Postpone(Postponed),
 }
 
-impl Said {
+impl VerdictKind {
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Complete { .. } => "complete",
@@ -182,7 +182,7 @@ impl Said {
 
 /// A subrequest that a connector asks to send to another channel.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SubAsk {
+pub struct NewSubRequest {
     pub channel: String,
     pub kind: String,
     pub key: String,
@@ -222,7 +222,7 @@ impl Lapse {
 
 /// An inbound message as submitted by a connector.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NewLetter {
+pub struct NewInbound {
     /// The id that the sender gave the message, used to detect duplicates.
     pub outside_id: String,
     /// The case id or our message id that it refers to. If empty, a person must find the case.
@@ -234,7 +234,7 @@ pub struct NewLetter {
 
 /// A selection of dead letters: by message id, or the oldest ones.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Which {
+pub enum Selection {
     Named(Vec<String>),
     Oldest(u16),
 }
@@ -295,7 +295,7 @@ pub struct Outgoing {
     pub received: Vec<BodyRef>,
     /// The message's state with an external system that answers asynchronously.
     #[serde(with = "Since::<7>")]
-    pub outside: Outside,
+    pub outside: ExternalState,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -360,7 +360,7 @@ pub struct SubAnswer {
 
 /// An inbound message from the external system, as stored in its part.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Inbox {
+pub struct InboundRecord {
     pub number: u64,
     pub outside_id: String,
     pub about: String,
@@ -369,14 +369,14 @@ pub struct Inbox {
     pub body: BodyRef,
     pub received_ms: i64,
     pub connector: String,
-    pub state: LetterState,
+    pub state: InboundState,
     /// The files that the body refers to, held until a case accepts the message or it is removed.
     #[serde(with = "Since::<7>")]
     pub files: Vec<FileId>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum LetterState {
+pub enum InboundState {
     /// The message was sent to the case, which has not answered yet.
     Routing { case: String },
     /// The case has accepted the message and now controls the retention of its body.
@@ -387,7 +387,7 @@ pub enum LetterState {
     Dropped { reason: String, by: Principal, at_ms: i64 },
 }
 
-impl LetterState {
+impl InboundState {
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Routing { .. } => "routing",
@@ -427,7 +427,7 @@ impl Default for Breaker {
 
 /// A channel's flow control state. It changes with nearly every call and is written once per commit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Account {
+pub struct FlowState {
     pub breaker: Breaker,
     /// The rate limiter's state: when the next message is nominally due, in microseconds since the epoch.
     pub paced_us: i64,
@@ -515,7 +515,7 @@ pub enum Event {
         message: Arc<Outgoing>,
     },
     LetterMoved {
-        letter: Arc<Inbox>,
+        letter: Arc<InboundRecord>,
     },
     /// Inbound messages were removed. `bodies` lists the deleted bodies of the dropped ones.
     LettersForgotten {
@@ -530,10 +530,10 @@ pub enum Event {
         mode: Mode,
         reason: String,
     },
-    Accounted(Account),
+    Accounted(FlowState),
     /// An ended message's external ids were recorded, and the oldest records were evicted.
     Remembered {
-        past: Arc<Past>,
+        past: Arc<EndedMessage>,
         forgotten: Vec<u64>,
     },
     Polled(Option<Poller>),
@@ -574,9 +574,9 @@ pub enum Reply {
         count: u32,
         left: u32,
     },
-    Letter(Arc<Inbox>),
+    Letter(Arc<InboundRecord>),
     /// One result per note, in order.
-    Noted(Vec<Noted>),
+    Noted(Vec<NoteResult>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -647,7 +647,7 @@ pub struct Root {
     pub last_token: u64,
     pub last_body: u64,
     pub last_letter: u64,
-    pub account: Account,
+    pub account: FlowState,
     pub counts: Counts,
     /// The total number of dispatches. Like the two totals below, it is used to compute rates.
     pub handed_total: u64,
@@ -662,7 +662,7 @@ pub struct Root {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Message(Arc<Outgoing>),
-    Letter(Arc<Inbox>),
+    Letter(Arc<InboundRecord>),
     Settings(Arc<Settings>),
-    Past(Arc<Past>),
+    Past(Arc<EndedMessage>),
 }

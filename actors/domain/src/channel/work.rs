@@ -5,17 +5,17 @@
 //! only in the leader's memory. Expiries enter the channel as [`Command::Lapse`](super::Command).
 
 use super::{
-    Breaker, CALL_BYTES_MAX, Channel, Exchanged, ITEMS_MAX, Lapse, Lapsed, MessageState, Move, Outgoing,
-    PROGRESS_MAX, Reply, Said, Settled, SubAsk, SubRequest, Take, Token, UNHEARD_MAX, Verdict,
+    Breaker, CALL_BYTES_MAX, Channel, Exchanged, ITEMS_MAX, Lapse, Lapsed, MessageState, Move, NewSubRequest,
+    Outgoing, PROGRESS_MAX, Reply, Settled, SubRequest, Take, Token, UNACKED_MAX, Verdict, VerdictKind,
     settings::is_code,
-    turn::{FRAME_BYTES, Turn, cut, weight},
+    turn::{FRAME_BYTES, Turn, truncate, weight},
     types::{RETRY_AFTER_MAX_MS, SUBREQUEST_EXPIRES_MS},
 };
 use crate::{
     entity::{Context, Decision, EntityRef, Kind, Refusal, Send},
     exchange::{
         BODY_BYTES_MAX, CODE_MAX, ChannelRequest, Content, DEPTH_MAX, LINE_MAX, Outcome, SUBREQUESTS_MAX,
-        TEXT_MAX, within,
+        TEXT_MAX, child_id,
     },
     message::Message,
     mutants::{self, Fault},
@@ -29,8 +29,8 @@ use std::sync::Arc;
 
 /// An upper bound on a verdict's size in a commit, excluding bodies: twice the longest text at up to four
 /// bytes per character. The bound below covers eight subrequests with their subjects.
-pub(super) const SAID_BYTES: usize = 20 * 1024;
-const ASK_BYTES: usize = 40 * 1024;
+pub(super) const VERDICT_BYTES: usize = 20 * 1024;
+const SUBREQUEST_BYTES: usize = 40 * 1024;
 
 impl Channel {
     /// Checks that the caller is one of the connectors listed in the settings.
@@ -59,21 +59,21 @@ impl Channel {
         expect_call(verdicts.len(), verdicts.iter().flat_map(|verdict| verdict.said.bodies()))?;
         let mut results = Vec::with_capacity(verdicts.len());
         for verdict in verdicts {
-            let judged = turn.judge(verdict);
-            if let (Err(refusal), 1, 0) = (&judged, verdicts.len(), take.messages) {
+            let result = turn.apply_verdict(verdict);
+            if let (Err(refusal), 1, 0) = (&result, verdicts.len(), take.messages) {
                 return Err(refusal.clone());
             }
             results.push(Settled {
-                id: cut(&verdict.id),
-                withdrawn: judged.as_ref().is_ok_and(|withdrawn| *withdrawn),
-                reason: judged.err().map(|refusal| refusal.reason).unwrap_or_default(),
+                id: truncate(&verdict.id),
+                withdrawn: result.as_ref().is_ok_and(|withdrawn| *withdrawn),
+                reason: result.err().map(|refusal| refusal.reason).unwrap_or_default(),
             });
         }
-        let handed = turn.hand_out(take, context.origin);
+        let dispatched = turn.dispatch(take, context.origin);
         let reply = Exchanged {
             results,
-            handed: handed.messages,
-            again_ms: handed.again_ms,
+            handed: dispatched.messages,
+            again_ms: dispatched.again_ms,
             ack_ms: turn.settings.ack_ms,
             work_ms: turn.settings.work_ms,
         };
@@ -90,7 +90,7 @@ impl Channel {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let own = context.fence.term;
-        if term != own && !mutants::is(Fault::HeedFormerClock) {
+        if term != own && !mutants::is_active(Fault::HeedFormerClock) {
             let stale = refuse(LEASES_STALE).with("term", term.to_string());
             return Err(stale.with("expected", own.to_string()));
         }
@@ -114,7 +114,7 @@ impl Channel {
             match why {
                 // The delivery may never have arrived, so requeue the message, up to a limited number of
                 // times in a row.
-                Lapse::Unheard if unheard < UNHEARD_MAX => {
+                Lapse::Unheard if unheard < UNACKED_MAX => {
                     let back = Outgoing { state: MessageState::Ready, unheard, ..message.as_ref().clone() };
                     if !turn.ends_instead(&back) {
                         turn.put(back, Move::Unheard);
@@ -123,8 +123,8 @@ impl Channel {
                 // An expired lease is the connector's failure. Only an overdue probe also counts against the
                 // external system.
                 Lapse::Unheard | Lapse::Overdue | Lapse::Gone => {
-                    let outside = probing && *why == Lapse::Overdue;
-                    turn.fail(&message, why.name(), turn.now_ms, outside);
+                    let external = probing && *why == Lapse::Overdue;
+                    turn.fail(&message, why.name(), turn.now_ms, external);
                 }
             }
         }
@@ -158,7 +158,7 @@ pub(super) fn expect_body(body: &Content) -> Result<(), Refusal> {
 
 impl Turn<'_> {
     /// Validates and applies a verdict. Returns true if the message was withdrawn.
-    fn judge(&mut self, verdict: &Verdict) -> Result<bool, Refusal> {
+    fn apply_verdict(&mut self, verdict: &Verdict) -> Result<bool, Refusal> {
         let Verdict { id, token, said } = verdict;
         let message = self.held(id, token)?;
         let connector = &self.context.origin.principal.id;
@@ -166,23 +166,23 @@ impl Turn<'_> {
             expect_body(body)?;
         }
         let bodies: usize = said.bodies().map(|body| body.0.len()).sum();
-        let texts = if matches!(said, Said::Ask { .. }) { ASK_BYTES } else { SAID_BYTES };
+        let texts = if matches!(said, VerdictKind::Ask { .. }) { SUBREQUEST_BYTES } else { VERDICT_BYTES };
         self.expect_room(texts + bodies + weight(&message))?;
         match said {
-            Said::Complete { summary, body } => {
+            VerdictKind::Complete { summary, body } => {
                 expect_len("summary", summary, TEXT_MAX)?;
-                let body = body.as_ref().map(|body| self.keep(body));
+                let body = body.as_ref().map(|body| self.store_body(body));
                 self.account.succeeded();
                 self.end(&message, Outcome::Answered, summary, body, connector);
             }
-            Said::Reject { reason, body } => {
+            VerdictKind::Reject { reason, body } => {
                 expect_len("reason", reason, TEXT_MAX)?;
-                let body = body.as_ref().map(|body| self.keep(body));
+                let body = body.as_ref().map(|body| self.store_body(body));
                 // A rejection shows that the external system is available.
                 self.account.succeeded();
                 self.end(&message, Outcome::Rejected { reason: reason.clone() }, "", body, connector);
             }
-            Said::Fail { reason, retry_after_ms, body } => {
+            VerdictKind::Fail { reason, retry_after_ms, body } => {
                 expect_len("reason", reason, TEXT_MAX)?;
                 let after = retry_after_ms.unwrap_or(0).min(RETRY_AFTER_MAX_MS);
                 let not_before_ms = self.now_ms.saturating_add_unsigned(after);
@@ -195,10 +195,10 @@ impl Turn<'_> {
                     }
                 }
             }
-            Said::Progress { text } => self.progress(&message, text)?,
-            Said::Ask { requests } => self.ask(&message, requests)?,
-            Said::Await => self.wait(&message)?,
-            Said::Postpone(postponed) => self.postpone(&message, postponed)?,
+            VerdictKind::Progress { text } => self.progress(&message, text)?,
+            VerdictKind::Ask { requests } => self.send_subrequests(&message, requests)?,
+            VerdictKind::Await => self.wait(&message)?,
+            VerdictKind::Postpone(postponed) => self.postpone(&message, postponed)?,
         }
         Ok(message.withdrawn)
     }
@@ -208,7 +208,7 @@ impl Turn<'_> {
         let message = self.by_id(id).ok_or_else(|| refuse(MESSAGE_UNKNOWN).with("message", id))?;
         let connector = match &message.state {
             MessageState::Out { token: own, connector, .. }
-                if own == token || mutants::is(Fault::AcceptOldToken) =>
+                if own == token || mutants::is_active(Fault::AcceptOldToken) =>
             {
                 connector
             }
@@ -236,15 +236,19 @@ impl Turn<'_> {
         );
         if message.source.kind == Kind::Case {
             self.spend(FRAME_BYTES + text.len());
-            let told = Message::ChannelProgress { id: message.id.clone(), text: text.to_owned() };
-            self.sends.push(Send { target: message.source.clone(), message: told });
+            let progress = Message::ChannelProgress { id: message.id.clone(), text: text.to_owned() };
+            self.sends.push(Send { target: message.source.clone(), message: progress });
         }
         Ok(())
     }
 
     /// Sends subrequests to other channels. This ends the delivery: the message is dispatched again once all
     /// are answered.
-    fn ask(&mut self, message: &Arc<Outgoing>, requests: &[SubAsk]) -> Result<(), Refusal> {
+    fn send_subrequests(
+        &mut self,
+        message: &Arc<Outgoing>,
+        requests: &[NewSubRequest],
+    ) -> Result<(), Refusal> {
         if requests.is_empty() {
             return Err(refuse(FIELD_INVALID).with("requests", "at least one"));
         }
@@ -272,11 +276,11 @@ impl Turn<'_> {
         let mut asking = message.as_ref().clone();
         for request in requests {
             let n = asking.subs.len() + 1;
-            let body = self.keep(&request.body);
+            let body = self.store_body(&request.body);
             let span_ms = request.expires_ms.map_or(SUBREQUEST_EXPIRES_MS, i64::from);
             let expires_ms = self.now_ms.saturating_add(span_ms);
             let sub = SubRequest {
-                id: within(&message.id, n),
+                id: child_id(&message.id, n),
                 channel: request.channel.clone(),
                 kind: request.kind.clone(),
                 body: body.clone(),

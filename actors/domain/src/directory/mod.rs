@@ -15,10 +15,10 @@ mod typed;
 mod types;
 mod zone;
 
-pub use opening::{Opening, Timetable};
+pub use opening::{OpeningHours, Timetable};
 pub use queue_settings::{
-    BookingSettings, CLOSED_DAYS_MAX, DayHours, OutsideSystem, PriorityCategory, QueueSettings, SERVICES_MAX,
-    ServiceGroup, ServiceSlots,
+    BookingSettings, CLOSED_DAYS_MAX, DayHours, ExternalSystem, PriorityCategory, QueueSettings,
+    SERVICES_MAX, ServiceGroup, ServiceSlots,
 };
 
 pub use types::{
@@ -122,7 +122,7 @@ impl Directory {
 
     fn put_office(&self, office: &Office, now_ms: i64) -> Result<Vec<Event>, Refusal> {
         check::office(office)?;
-        let office = &zone::settled(office, self.office(&office.code), now_ms)?;
+        let office = &zone::resolve(office, self.office(&office.code), now_ms)?;
         limit("offices", self.offices.len(), OFFICES_MAX, self.offices.contains_key(&office.code))?;
         Ok(self.unless_same(self.office(&office.code), office, || Event::OfficePut(Arc::new(office.clone()))))
     }
@@ -130,8 +130,8 @@ impl Directory {
     fn put_window(&self, window: &Window) -> Result<Vec<Event>, Refusal> {
         check::window(window)?;
         self.known_office(&window.office)?;
-        let there = self.window(&window.office, &window.number);
-        limit("windows", self.windows(&window.office).count(), WINDOWS_PER_OFFICE_MAX, there.is_some())?;
+        let existing = self.window(&window.office, &window.number);
+        limit("windows", self.windows(&window.office).count(), WINDOWS_PER_OFFICE_MAX, existing.is_some())?;
         if let Some(other) = self.window_of(&window.workstation)
             && (other.office != window.office || other.number != window.number)
         {
@@ -140,7 +140,7 @@ impl Directory {
                 .with("office", other.office.clone())
                 .with("window", other.number.clone()));
         }
-        Ok(self.unless_same(there, window, || Event::WindowPut(Arc::new(window.clone()))))
+        Ok(self.unless_same(existing, window, || Event::WindowPut(Arc::new(window.clone()))))
     }
 
     fn put_person(&self, person: &Person) -> Result<Vec<Event>, Refusal> {
@@ -153,10 +153,10 @@ impl Directory {
     }
 
     fn put_queue_settings(&self, settings: &QueueSettings) -> Result<Vec<Event>, Refusal> {
-        let there = self.queue_settings.get(&settings.office).map(Arc::as_ref);
-        queue_settings::check(settings, there)?;
+        let existing = self.queue_settings.get(&settings.office).map(Arc::as_ref);
+        queue_settings::check(settings, existing)?;
         self.known_office(&settings.office)?;
-        Ok(self.unless_same(there, settings, || Event::QueueSettingsPut(Arc::new(settings.clone()))))
+        Ok(self.unless_same(existing, settings, || Event::QueueSettingsPut(Arc::new(settings.clone()))))
     }
 
     fn put_special_days(&self, office: &str, days: &[SpecialDay]) -> Vec<Event> {
@@ -185,7 +185,7 @@ impl Directory {
     }
 
     /// Decides a conditional change, refusing it if the entry differs from what the caller saw.
-    fn resting(&self, seen: &Seen, change: &Command, now_ms: i64) -> Result<Vec<Event>, Refusal> {
+    fn conditional(&self, seen: &Seen, change: &Command, now_ms: i64) -> Result<Vec<Event>, Refusal> {
         let events = self.changed(change, now_ms)?;
         let now = change.parts().iter().filter_map(|name| self.part(name)).collect();
         // A change without effect overwrites nothing, so a resubmitted form succeeds.
@@ -220,7 +220,7 @@ impl Directory {
                 }
                 vec![Event::PersonRemoved { id: id.clone() }]
             }
-            Command::Resting { seen, change } => self.resting(seen, change, now_ms)?,
+            Command::Resting { seen, change } => self.conditional(seen, change, now_ms)?,
             Command::CasesUpToDate { level } => vec![Event::CasesUpToDate { level: *level }],
         })
     }
@@ -236,11 +236,11 @@ impl Directory {
 
     fn unless_same<T: PartialEq>(
         &self,
-        there: Option<&T>,
+        existing: Option<&T>,
         new: &T,
         event: impl FnOnce() -> Event,
     ) -> Vec<Event> {
-        if there == Some(new) { Vec::new() } else { vec![event()] }
+        if existing == Some(new) { Vec::new() } else { vec![event()] }
     }
 
     fn insert_window(&mut self, window: Arc<Window>) {
@@ -285,7 +285,7 @@ impl Entity for Directory {
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let events = self.changed(command, context.now_ms)?;
-        let changes = events.iter().filter(|event| event.counts()).count();
+        let changes = events.iter().filter(|event| event.bumps_version()).count();
         let reply = Reply::Version(self.root.version + changes as u64);
         Ok(Decision { events, reply, sends: Vec::new(), timers: Vec::new() })
     }
@@ -350,7 +350,7 @@ impl Entity for Directory {
             Event::NumbersGiven { block, .. } => self.root.blocks = block + 1,
             Event::CasesUpToDate { level } => self.root.cases_level = *level,
         }
-        self.root.version += u64::from(event.counts());
+        self.root.version += u64::from(event.bumps_version());
     }
 
     fn touched(event: &Event) -> Vec<PartName> {

@@ -42,7 +42,7 @@ const HOLIDAYS: [(i8, i8); 14] = [
 
 /// An office's opening hours on one date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Opening {
+pub enum OpeningHours {
     Closed,
     /// The opening and closing times, in milliseconds since the epoch.
     Hours {
@@ -85,13 +85,13 @@ impl Timetable<'_> {
     }
 
     /// Returns the hours for which appointments can be booked on a day.
-    pub fn opening(&self, day: Date) -> Opening {
+    pub fn opening(&self, day: Date) -> OpeningHours {
         self.on(day, self.minutes(day))
     }
 
     /// Returns the hours during which walk-in visitors get tickets on a day. An office without configured
     /// hours turns nobody away, even on a holiday.
-    pub fn receives(&self, day: Date) -> Opening {
+    pub fn receives(&self, day: Date) -> OpeningHours {
         self.on(day, self.receiving(day))
     }
 
@@ -106,8 +106,8 @@ impl Timetable<'_> {
     pub fn day_ends_ms(&self, day: Date) -> i64 {
         let midnight_ms = self.midnight_ms(day);
         match self.receives(day) {
-            Opening::Closed => midnight_ms,
-            Opening::Hours { closes_ms, .. } => {
+            OpeningHours::Closed => midnight_ms,
+            OpeningHours::Hours { closes_ms, .. } => {
                 midnight_ms.min(closes_ms + i64::from(self.settings.close_after_minutes) * MINUTE_MS)
             }
         }
@@ -118,9 +118,9 @@ impl Timetable<'_> {
         local_hour_ms(plus_days(day, 1), 0, self.offset_minutes)
     }
 
-    fn on(&self, day: Date, minutes: Option<Minutes>) -> Opening {
+    fn on(&self, day: Date, minutes: Option<Minutes>) -> OpeningHours {
         let begins_ms = local_hour_ms(day, 0, self.offset_minutes);
-        minutes.map_or(Opening::Closed, |(opens, closes)| Opening::Hours {
+        minutes.map_or(OpeningHours::Closed, |(opens, closes)| OpeningHours::Hours {
             opens_ms: begins_ms + i64::from(opens) * MINUTE_MS,
             closes_ms: begins_ms + i64::from(closes) * MINUTE_MS,
         })
@@ -134,7 +134,7 @@ impl Timetable<'_> {
         if let Some(own) = self.special.iter().find(|own| own.day == day) {
             return Some((own.opens_minute, own.closes_minute));
         }
-        match self.said_of(day) {
+        match self.calendar_entry(day) {
             None => self.of_weekday(day),
             Some((DayType::Off, _)) => None,
             Some((kind, instead_of)) => {
@@ -158,7 +158,7 @@ impl Timetable<'_> {
 
     /// Returns the day's type in the production calendar, and the day whose work was transferred to it.
     /// Returns `None` for an ordinary day. The regional calendar overrides the national one.
-    fn said_of(&self, day: Date) -> Option<(DayType, Option<Date>)> {
+    fn calendar_entry(&self, day: Date) -> Option<(DayType, Option<Date>)> {
         let (catalogue, region) = self.catalogue?;
         let country = catalogue.calendar(day.year(), "");
         let regional = catalogue.calendar(day.year(), region).filter(|_| !region.is_empty());
@@ -167,7 +167,7 @@ impl Timetable<'_> {
         }
         regional.into_iter().chain(country).find_map(|calendar| {
             let moved = calendar.moved.iter().find(|moved| moved.from == day);
-            Some((calendar.says(day)?, moved.map(|moved| moved.to)))
+            Some((calendar.listed_type(day)?, moved.map(|moved| moved.to)))
         })
     }
 }

@@ -19,8 +19,8 @@ use std::{collections::BTreeSet, ops::RangeInclusive};
 /// The maximum number of services with their own slot length, and of services in one group.
 pub const SERVICES_MAX: usize = 500;
 /// The maximum number of external queue systems per office. The constant below limits the connectors of each.
-pub const OUTSIDE_SYSTEMS_MAX: usize = 8;
-pub const OUTSIDE_CONNECTORS_MAX: usize = 8;
+pub const EXTERNAL_SYSTEMS_MAX: usize = 8;
+pub const EXTERNAL_CONNECTORS_MAX: usize = 8;
 /// The maximum number of an office's extra closed days, and of its special days.
 pub const CLOSED_DAYS_MAX: usize = 64;
 /// The number of minutes in a day.
@@ -77,7 +77,7 @@ pub struct ServiceSlots {
 
 /// An external queue system that may act in the office's queue (R-Q13).
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct OutsideSystem {
+pub struct ExternalSystem {
     pub system: String,
     /// The ids of the connectors that may act for the system.
     pub connectors: Vec<String>,
@@ -157,7 +157,7 @@ pub struct QueueSettings {
     /// A kiosk that requests the same kind of ticket again within this time is refused. 0 disables the check.
     pub kiosk_pause_seconds: u16,
     /// The external queue systems that may act in this queue. If empty, none may.
-    pub outside: Vec<OutsideSystem>,
+    pub outside: Vec<ExternalSystem>,
 }
 
 impl Default for QueueSettings {
@@ -197,13 +197,13 @@ impl QueueSettings {
     }
 
     /// Returns the ticket prefix of a service's group, if the office defines one.
-    pub fn letter(&self, service: &str) -> Option<char> {
+    pub fn prefix(&self, service: &str) -> Option<char> {
         let group = self.groups.iter().find(|group| group.services.iter().any(|known| known == service))?;
         group.letter.chars().next()
     }
 
     /// Returns true if the connector may report events of this external queue system.
-    pub fn may_tell(&self, system: &str, connector: &str) -> bool {
+    pub fn may_report(&self, system: &str, connector: &str) -> bool {
         let mut systems = self.outside.iter().filter(|outside| outside.system == system);
         systems.any(|outside| outside.connectors.iter().any(|known| known == connector))
     }
@@ -226,16 +226,16 @@ pub(super) fn check(settings: &QueueSettings, before: Option<&QueueSettings>) ->
         }
     };
     at_most("settings.groups", settings.groups.len(), PER_OFFICE_MAX)?;
-    let mut letters = BTreeSet::new();
+    let mut prefixes = BTreeSet::new();
     let mut services = BTreeSet::new();
     for group in &settings.groups {
         expect_one_letter("settings.groups.letter", &group.letter)?;
         expect_len("settings.groups.name", &group.name, 300)?;
         at_most("settings.groups.services", group.services.len(), SERVICES_MAX)?;
-        once("settings.groups.letter", letters.insert(&group.letter))?;
-        let stands = before.is_some_and(|now| now.groups.iter().any(|known| known.letter == group.letter));
-        if !stands && group.letter.chars().any(Purpose::has_letter) {
-            return Err(refuse(FIELD_INVALID).with("settings.groups.letter", Purpose::OTHER_LETTERS));
+        once("settings.groups.letter", prefixes.insert(&group.letter))?;
+        let unchanged = before.is_some_and(|now| now.groups.iter().any(|known| known.letter == group.letter));
+        if !unchanged && group.letter.chars().any(Purpose::has_prefix) {
+            return Err(refuse(FIELD_INVALID).with("settings.groups.letter", Purpose::OTHER_PREFIXES));
         }
         for service in &group.services {
             expect_code("settings.groups.services", service, 64)?;
@@ -269,12 +269,12 @@ pub(super) fn check(settings: &QueueSettings, before: Option<&QueueSettings>) ->
         within_day("settings.hours", hours.opens_minute, hours.closes_minute)?;
     }
     at_most("settings.closed_days", settings.closed_days.len(), CLOSED_DAYS_MAX)?;
-    at_most("settings.outside", settings.outside.len(), OUTSIDE_SYSTEMS_MAX)?;
+    at_most("settings.outside", settings.outside.len(), EXTERNAL_SYSTEMS_MAX)?;
     let mut systems = BTreeSet::new();
     for outside in &settings.outside {
         expect_code("settings.outside.system", &outside.system, SYSTEM_MAX)?;
         once("settings.outside.system", systems.insert(&outside.system))?;
-        at_most("settings.outside.connectors", outside.connectors.len(), OUTSIDE_CONNECTORS_MAX)?;
+        at_most("settings.outside.connectors", outside.connectors.len(), EXTERNAL_CONNECTORS_MAX)?;
         let mut connectors = BTreeSet::new();
         for connector in &outside.connectors {
             expect_code("settings.outside.connectors", connector, 64)?;

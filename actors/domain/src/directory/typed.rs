@@ -25,7 +25,7 @@ impl Directory {
     /// Normalises a command: replaces typed codes with the directory's own, and derives an office's offset
     /// from its time zone. A node does this before forwarding the command, because the leader may run an
     /// older binary.
-    pub fn settled(&self, mut command: Command, now_ms: i64) -> Result<Command, Refusal> {
+    pub fn normalised(&self, mut command: Command, now_ms: i64) -> Result<Command, Refusal> {
         let office = |code: &mut String| {
             if let Some(known) = self.office_typed(code) {
                 code.clone_from(&known.code);
@@ -39,7 +39,7 @@ impl Directory {
         };
         match &mut command {
             // The code is stored as given. One that only looks like another office's creates a new office.
-            Command::PutOffice(put) => *put = zone::settled(put, self.office(&put.code), now_ms)?,
+            Command::PutOffice(put) => *put = zone::resolve(put, self.office(&put.code), now_ms)?,
             Command::PutWindow(put) => window(&mut put.office, &mut put.number),
             Command::PutPerson(put) => put.offices.iter_mut().for_each(office),
             Command::PutQueueSettings(put) | Command::PutTimetable { settings: put, .. } => {
@@ -104,7 +104,7 @@ mod tests {
         let region = directory(&["c1"], &["12А"]);
         let put = |number: &str| {
             let window = Window { office: "C1".into(), number: number.into(), ..Window::default() };
-            match region.settled(Command::PutWindow(window), 0) {
+            match region.normalised(Command::PutWindow(window), 0) {
                 Ok(Command::PutWindow(window)) => (window.office, window.number),
                 other => panic!("{other:?}"),
             }

@@ -2,7 +2,7 @@
 
 use super::queue_settings::QueueSettings;
 use crate::{
-    command::{KEEPERS, NODE, completes, rows},
+    command::{ADMINS, NODE, completes, rows},
     entity::PartName,
     level,
     since::Since,
@@ -200,22 +200,22 @@ pub(super) fn special_part(code: &str) -> PartName {
 // be locked out at once.
 rows! { Command {
     // Needed to correct an office's kiosks or UTC offset.
-    Self::PutOffice(_) => completes(&["/okno.v1.DirectoryService/PutOffice"], KEEPERS),
+    Self::PutOffice(_) => completes(&["/okno.v1.DirectoryService/PutOffice"], ADMINS),
     // Needed to move a group away from a failed window, or to replace a workstation.
-    Self::PutWindow(_) => completes(&["/okno.v1.DirectoryService/PutWindow"], KEEPERS),
+    Self::PutWindow(_) => completes(&["/okno.v1.DirectoryService/PutWindow"], ADMINS),
     // Needed when an officer stands in for one who is ill.
-    Self::PutPerson(_) => completes(&["/okno.v1.DirectoryService/PutPerson"], KEEPERS),
+    Self::PutPerson(_) => completes(&["/okno.v1.DirectoryService/PutPerson"], ADMINS),
     // A removal ends work and takes no more space.
-    Self::RemoveOffice { .. } => completes(&["/okno.v1.DirectoryService/RemoveOffice"], KEEPERS),
-    Self::RemoveWindow { .. } => completes(&["/okno.v1.DirectoryService/RemoveWindow"], KEEPERS),
-    Self::RemovePerson { .. } => completes(&["/okno.v1.DirectoryService/RemovePerson"], KEEPERS),
+    Self::RemoveOffice { .. } => completes(&["/okno.v1.DirectoryService/RemoveOffice"], ADMINS),
+    Self::RemoveWindow { .. } => completes(&["/okno.v1.DirectoryService/RemoveWindow"], ADMINS),
+    Self::RemovePerson { .. } => completes(&["/okno.v1.DirectoryService/RemovePerson"], ADMINS),
     // Needed to reduce load by closing earlier or stopping bookings.
-    Self::PutQueueSettings(_) => completes(&["/okno.v1.DirectoryService/PutQueueSettings"], KEEPERS),
+    Self::PutQueueSettings(_) => completes(&["/okno.v1.DirectoryService/PutQueueSettings"], ADMINS),
     Self::CasesUpToDate { .. } => completes(&[], NODE).since(level::NUMBERS),
     // This arrives through the methods of the command that it wraps.
-    Self::Resting { .. } => completes(&[], KEEPERS).since(level::CALENDARS),
+    Self::Resting { .. } => completes(&[], ADMINS).since(level::CALENDARS),
     Self::PutTimetable { .. } =>
-        completes(&["/okno.v1.DirectoryService/PutQueueSettings"], KEEPERS).since(level::CALENDARS),
+        completes(&["/okno.v1.DirectoryService/PutQueueSettings"], ADMINS).since(level::CALENDARS),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -250,7 +250,7 @@ pub enum Event {
 impl Event {
     /// Returns true if the event increases the directory's version. Internal bookkeeping events, which no
     /// reader waits for, do not.
-    pub const fn counts(&self) -> bool {
+    pub const fn bumps_version(&self) -> bool {
         !matches!(self, Self::NumbersGiven { .. } | Self::CasesUpToDate { .. })
     }
 }

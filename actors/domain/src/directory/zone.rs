@@ -59,14 +59,15 @@ const PLACES: &[(&str, &str)] = &[
     ("якутск", "Asia/Yakutsk"),
 ];
 
-/// Returns the office with its zone's IANA name and current offset. `there` is the office's existing entry.
+/// Returns the office with its zone's IANA name and current offset. `existing` is the office's existing entry.
 ///
 /// An offset without a zone is used as given. So are a zone and offset resubmitted unchanged, because an
 /// office's dates must not shift when only its name is edited.
-pub(super) fn settled(office: &Office, there: Option<&Office>, now_ms: i64) -> Result<Office, Refusal> {
+pub(super) fn resolve(office: &Office, existing: Option<&Office>, now_ms: i64) -> Result<Office, Refusal> {
     let time = |office: &Office| (office.time_zone.clone(), office.utc_offset_minutes);
     // Older releases stored a zero offset with the zone if the caller sent none. No office really uses it.
-    let as_read = there.is_some_and(|there| time(there) == time(office)) && office.utc_offset_minutes != 0;
+    let as_read =
+        existing.is_some_and(|existing| time(existing) == time(office)) && office.utc_offset_minutes != 0;
     if office.time_zone.trim().is_empty() || as_read {
         return Ok(office.clone());
     }
@@ -93,7 +94,7 @@ pub(super) fn settled(office: &Office, there: Option<&Office>, now_ms: i64) -> R
 fn look_up(text: &str, now_ms: i64) -> Result<(String, i32), Refusal> {
     let invalid = |expected: String| refuse(FIELD_INVALID).with("office.time_zone", expected);
     let text = typed::separated(text);
-    let name = match hours_of(&text) {
+    let name = match parse_offset(&text) {
         Some(minutes) => {
             let place = usize::try_from((minutes - FIRST_MINUTES) / 60).ok().filter(|_| minutes % 60 == 0);
             let zone =
@@ -121,7 +122,7 @@ fn look_up(text: &str, now_ms: i64) -> Result<(String, i32), Refusal> {
 
 /// Parses `МСК+4`, `UTC+7` or `+07:00` into minutes ahead of UTC. Returns `None` for other text, such as a
 /// zone name.
-fn hours_of(text: &str) -> Option<i32> {
+fn parse_offset(text: &str) -> Option<i32> {
     let text: String = text.to_uppercase().chars().filter(|letter| *letter != ' ').collect();
     let from = |names: &[&str]| names.iter().find_map(|name| text.strip_prefix(name));
     let (base, rest) = match from(&["МСК", "MSK", "MCK"]) {
@@ -152,7 +153,7 @@ mod tests {
 
     fn settle(zone: &str, offset: i32) -> Result<(String, i32), String> {
         let office = Office { time_zone: zone.into(), utc_offset_minutes: offset, ..Office::default() };
-        match settled(&office, None, NOW_MS) {
+        match resolve(&office, None, NOW_MS) {
             Ok(office) => Ok((office.time_zone, office.utc_offset_minutes)),
             Err(refusal) => Err(refusal.details.into_values().collect()),
         }
@@ -203,7 +204,7 @@ mod tests {
     #[test]
     fn a_zone_that_was_kept_with_the_clocks_of_utc_gets_its_own() {
         let kept = Office { time_zone: MOSCOW.into(), ..Office::default() };
-        assert_eq!(settled(&kept, Some(&kept), NOW_MS).map(|office| office.utc_offset_minutes), Ok(180));
+        assert_eq!(resolve(&kept, Some(&kept), NOW_MS).map(|office| office.utc_offset_minutes), Ok(180));
     }
 
     #[test]
@@ -211,9 +212,9 @@ mod tests {
         let older =
             Office { time_zone: "Asia/Kamchatka".into(), utc_offset_minutes: 180, ..Office::default() };
         let renamed = Office { name: "Новая".into(), ..older.clone() };
-        assert_eq!(settled(&renamed, Some(&older), NOW_MS), Ok(renamed.clone()));
+        assert_eq!(resolve(&renamed, Some(&older), NOW_MS), Ok(renamed.clone()));
         let mended = Office { utc_offset_minutes: 0, ..renamed };
-        assert_eq!(settled(&mended, Some(&older), NOW_MS).map(|office| office.utc_offset_minutes), Ok(720));
+        assert_eq!(resolve(&mended, Some(&older), NOW_MS).map(|office| office.utc_offset_minutes), Ok(720));
     }
 
     #[test]

@@ -6,7 +6,7 @@
 //! - The text is stored as a body and never appears in an event, since it holds personal data that may never
 //!   become part of a case.
 //! - A draft has at most one text.
-//! - The text is deleted after [`KEPT_DAYS`] without a change.
+//! - The text is deleted after [`RETENTION_DAYS`] without a change.
 
 mod replay;
 
@@ -14,13 +14,13 @@ use crate::{
     access,
     command::{OPERATOR, completes, rows},
     entity::{
-        Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row,
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
         TimerChange,
     },
     exchange::{BODY_BYTES_MAX, BodyRef, Content, sha256},
     level,
     message::Message,
-    office_sync::{Footing, Retelling, Told},
+    office_sync::{Precondition, Replay, SyncedEntry},
     refusal::{BODY_TOO_LARGE, DRAFT_CHANGED, MESSAGE_UNEXPECTED, TIMER_UNKNOWN, refuse},
     time::DAY_MS,
 };
@@ -28,7 +28,7 @@ use serde::{Deserialize, Serialize};
 
 /// How long an unchanged draft is retained. Its officer may be ill or on leave when the visitor returns with
 /// a missing document.
-pub const KEPT_DAYS: i64 = 30;
+pub const RETENTION_DAYS: i64 = 30;
 const TIMER: &str = "old";
 
 /// Returns a draft's id: the office code, which is needed for access checks, and a digest of the name, which
@@ -135,7 +135,7 @@ impl Entity for Draft {
                     sends: Vec::new(),
                     timers: vec![TimerChange::Set {
                         name: TIMER.to_owned(),
-                        due_ms: context.now_ms + KEPT_DAYS * DAY_MS,
+                        due_ms: context.now_ms + RETENTION_DAYS * DAY_MS,
                     }],
                 })
             }
@@ -195,26 +195,26 @@ impl Entity for Draft {
         Vec::new()
     }
 
-    fn kept<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<Kept<'a>> {
+    fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &[Event]) -> Vec<BodyWrite<'a>> {
         if events.is_empty() {
             return Vec::new();
         }
-        let old = self.root.text.as_ref().map(|text| Kept { number: text.number, body: None });
+        let old = self.root.text.as_ref().map(|text| BodyWrite { number: text.number, body: None });
         let new = match input {
             Input::Command(Command::Put { text, .. }) => {
-                Some(Kept { number: self.root.revision + 1, body: Some(&text.0) })
+                Some(BodyWrite { number: self.root.revision + 1, body: Some(&text.0) })
             }
             _ => None,
         };
         old.into_iter().chain(new).collect()
     }
 
-    fn footing(&self, _command: Option<&Command>) -> Footing {
-        self.rests_on()
+    fn precondition(&self, _command: Option<&Command>) -> Precondition {
+        self.precondition_of()
     }
 
-    fn retell(&self, told: &Told<'_>, context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
-        self.take_told(told, context)
+    fn replay(&self, synced: &SyncedEntry<'_>, context: &Context<'_>) -> Result<Replay<Self>, Refusal> {
+        self.replay_entry(synced, context)
     }
 
     fn no_reply() -> Reply {

@@ -5,36 +5,39 @@ use super::{Command, Draft};
 use crate::{
     entity::{Context, Entity, Refusal},
     office_sync::{
-        Deed, Footing, Retelling, Told,
-        replay::{digest, own_office, unsound},
+        OfflineAction, Precondition, Replay, SyncedEntry,
+        replay::{digest, invalid_entry, own_office},
     },
 };
 
 impl Draft {
-    pub(super) fn rests_on(&self) -> Footing {
-        Footing { digest: digest(&self.root.text.as_ref().map(|text| text.sha256)), ..Footing::default() }
+    pub(super) fn precondition_of(&self) -> Precondition {
+        Precondition {
+            digest: digest(&self.root.text.as_ref().map(|text| text.sha256)),
+            ..Precondition::default()
+        }
     }
 
-    pub(super) fn take_told(
+    pub(super) fn replay_entry(
         &self,
-        told: &Told<'_>,
+        synced: &SyncedEntry<'_>,
         context: &Context<'_>,
-    ) -> Result<Retelling<Self>, Refusal> {
-        let Deed::Draft(done) = &told.entry.deed else { return Err(unsound("deed")) };
-        own_office(self.id.split_once(':').map_or("", |(office, _)| office), told.office)?;
+    ) -> Result<Replay<Self>, Refusal> {
+        let OfflineAction::Draft(done) = &synced.entry.deed else { return Err(invalid_entry("deed")) };
+        own_office(self.id.split_once(':').map_or("", |(office, _)| office), synced.office)?;
         let command = match &done.command {
             Some(Command::Put { text, .. }) => Command::Put { text: text.clone(), revision: 0 },
             Some(Command::Remove) | None => Command::Remove,
         };
         // A removal by the expiry timer does not count as a later edit.
-        let overtaken = told.entry.footing != self.rests_on()
+        let overtaken = synced.entry.footing != self.precondition_of()
             && self.root.changed_ms > context.now_ms
             && context.directory.person(&self.root.changed_by).is_some();
         Ok(match self.decide(&command, context) {
-            Ok(decision) if !told.repeated && !overtaken => {
-                Retelling { command: Some(command), ..Retelling::of(decision) }
+            Ok(decision) if !synced.repeated && !overtaken => {
+                Replay { command: Some(command), ..Replay::of(decision) }
             }
-            _ => Retelling::nothing(done.reply.as_ref()),
+            _ => Replay::nothing(done.reply.as_ref()),
         })
     }
 }

@@ -4,11 +4,11 @@
 
 use super::{
     Item, Visit,
-    gather::{Gathering, Journal, case_events, steps},
+    gather::{BatchBuilder, Journal, case_events, steps},
 };
 use crate::{
     case::{
-        self, AskingState, ExchangeState, Opening, State, Step, StepKind, StepRecord, correspondence::Means,
+        self, ExchangeState, GroupState, Opening, State, Step, StepKind, StepRecord, correspondence::Means,
     },
     exchange::{Content, sha256},
     queue::{self, Move, Moved, TicketRef, TicketState},
@@ -36,16 +36,16 @@ impl Fact {
         self
     }
 
-    /// Returns the id of the `place`-th fact of an entity's commit. It includes the time, so a restored
+    /// Returns the id of the `position`-th fact of an entity's commit. It includes the time, so a restored
     /// cluster never reuses an id.
-    fn id(&self, entity: &str, index: u64, place: usize) -> Uuid {
-        named(&format!("{entity}/{index}/{place}/{}", self.at_ms))
+    fn id(&self, entity: &str, index: u64, position: usize) -> Uuid {
+        opaque_id(&format!("{entity}/{index}/{position}/{}", self.at_ms))
     }
 }
 
 /// Derives an opaque UUID from a name. It is sent instead of a case id, which gives access to the applicant's
 /// page and must stay secret.
-fn named(name: &str) -> Uuid {
+fn opaque_id(name: &str) -> Uuid {
     let digest = sha256(format!("okno/fact/1/{name}").as_bytes());
     uuid::Builder::from_custom_bytes(std::array::from_fn(|at| digest[at])).into_uuid()
 }
@@ -54,14 +54,14 @@ fn visit_name(office: &str, ticket: &TicketRef) -> String {
     format!("{office}/{}/{}", ticket.day, ticket.number)
 }
 
-impl<J: Journal> Gathering<'_, J> {
+impl<J: Journal> BatchBuilder<'_, J> {
     fn visit(&self, name: &str) -> Result<Option<Visit>, J::Error> {
         self.batch.visits.get(name).map_or_else(|| self.journal.visit(name), |visit| Ok(*visit))
     }
 
-    /// Adds a fact to the batch. `line` is its ordering key: a visit together with the cases opened from it,
+    /// Adds a fact to the batch. `order_key` is its ordering key: a visit together with the cases opened from it,
     /// or a single case.
-    fn tell(&mut self, fact: Fact, (id, previous): (Uuid, Option<Uuid>), office: &str, line: &str) {
+    fn push_fact(&mut self, fact: Fact, (id, previous): (Uuid, Option<Uuid>), office: &str, order_key: &str) {
         let mut body = serde_json::json!({
             "id": id.to_string(),
             "type": fact.what,
@@ -73,7 +73,7 @@ impl<J: Journal> Gathering<'_, J> {
             body["previous"] = previous.to_string().into();
         }
         self.batch.items.push(Item {
-            key: format!("f:{}", named(line)),
+            key: format!("f:{}", opaque_id(order_key)),
             case: String::new(),
             subject: format!("{}, {office}", fact.what),
             at_ms: fact.at_ms,
@@ -83,14 +83,14 @@ impl<J: Journal> Gathering<'_, J> {
 }
 
 pub(super) fn of_queue<J: Journal>(
-    gathering: &mut Gathering<'_, J>,
+    gathering: &mut BatchBuilder<'_, J>,
     office: &str,
     (index, time_ms): (u64, i64),
     events: &[AnyEvent],
 ) -> Result<(), J::Error> {
     // Changes to visits are added to the batch only after every read has succeeded.
     let mut visits = BTreeMap::<String, Option<Visit>>::new();
-    let mut place = 0;
+    let mut position = 0;
     for event in events {
         let (ticket, moved, consultation) = match event {
             AnyEvent::Queue(queue::Event::Moved(moved)) => (Some(&moved.ticket.ticket), Some(moved), None),
@@ -109,11 +109,11 @@ pub(super) fn of_queue<J: Journal>(
         let mut last = before.map(|visit| visit.last);
         for mut fact in facts {
             if let Some(ticket) = ticket {
-                fact = fact.with("visit", named(&name)).with("ticket", &ticket.number);
+                fact = fact.with("visit", opaque_id(&name)).with("ticket", &ticket.number);
             }
-            let id = fact.id(office, index, place);
-            place += 1;
-            gathering.tell(fact, (id, last.replace(id)), office, &name);
+            let id = fact.id(office, index, position);
+            position += 1;
+            gathering.push_fact(fact, (id, last.replace(id)), office, &name);
         }
         let goes_on = moved.map_or(before.is_some(), |moved| !moved.ticket.state.is_final());
         let after = last.filter(|_| goes_on).map(|last| Visit { last, received });
@@ -158,7 +158,7 @@ fn of_move(moved: &Moved, time_ms: i64, received: &mut bool) -> Vec<Fact> {
 
 /// The state accumulated from a case's events so far.
 #[derive(Default)]
-struct Course<'a> {
+struct CaseProgress<'a> {
     opening: Option<&'a Opening>,
     /// The deadline for the result to reach the office. `ready` is the day on which it did.
     due: Option<Date>,
@@ -172,42 +172,42 @@ struct Course<'a> {
 
 /// Adds the facts of a case's commit at `index`. It folds the case's whole history to find the previous fact.
 pub(super) fn of_case<J: Journal>(
-    gathering: &mut Gathering<'_, J>,
+    gathering: &mut BatchBuilder<'_, J>,
     case: &str,
     index: u64,
 ) -> Result<(), J::Error> {
     let history = gathering.journal.history(case, index)?;
     let except =
         gathering.root.settings.as_ref().map(|settings| settings.except.as_slice()).unwrap_or_default();
-    let (mut course, mut last) = (Course::default(), None);
+    let (mut progress, mut last) = (CaseProgress::default(), None);
     for (at, events) in &history {
         let facts: Vec<_> =
-            case_events(events).flat_map(|event| course.follow(event, except, gathering)).collect();
-        let Some(opening) = course.opening.filter(|_| *at > gathering.root.from) else { continue };
+            case_events(events).flat_map(|event| progress.follow(event, except, gathering)).collect();
+        let Some(opening) = progress.opening.filter(|_| *at > gathering.root.from) else { continue };
         let visit = opening.ticket.as_ref().map(|ticket| visit_name(&opening.office, ticket));
-        for (place, fact) in facts.into_iter().enumerate() {
-            let id = fact.id(case, *at, place);
+        for (position, fact) in facts.into_iter().enumerate() {
+            let id = fact.id(case, *at, position);
             let mut previous = last.replace(id);
             if *at != index {
                 continue;
             }
-            let mut fact = fact.with("case", named(case)).with("service", &opening.service);
+            let mut fact = fact.with("case", opaque_id(case)).with("service", &opening.service);
             if let (Some(visit), "application") = (&visit, fact.what) {
                 previous = gathering.visit(visit)?.map(|visit| visit.last);
-                fact = fact.with("visit", named(visit));
+                fact = fact.with("visit", opaque_id(visit));
             }
-            gathering.tell(fact, (id, previous), &opening.office, visit.as_deref().unwrap_or(case));
+            gathering.push_fact(fact, (id, previous), &opening.office, visit.as_deref().unwrap_or(case));
         }
     }
     Ok(())
 }
 
-impl<'a> Course<'a> {
+impl<'a> CaseProgress<'a> {
     fn follow<J: Journal>(
         &mut self,
         event: &'a case::Event,
         except: &[String],
-        gathering: &Gathering<'_, J>,
+        gathering: &BatchBuilder<'_, J>,
     ) -> Vec<Fact> {
         let mut facts = Vec::new();
         match event {
@@ -227,8 +227,8 @@ impl<'a> Course<'a> {
                 }
             }
             // A planned request already has its step but may never be sent, so report only sent ones.
-            case::Event::Asked(dealt) | case::Event::Exchanged(dealt) => {
-                for exchange in dealt.exchanges.iter().filter(|exchange| !except.contains(&exchange.kind)) {
+            case::Event::Asked(update) | case::Event::Exchanged(update) => {
+                for exchange in update.exchanges.iter().filter(|exchange| !except.contains(&exchange.kind)) {
                     if let ExchangeState::Sent { at_ms } = exchange.state
                         && self.sent.insert(exchange.number)
                     {
@@ -243,8 +243,8 @@ impl<'a> Course<'a> {
                     }
                 }
                 // Check the group rather than its requests, since one of several channels may be enough.
-                if let Some(asking) = &dealt.asking
-                    && matches!(asking.state, AskingState::Failed { .. })
+                if let Some(asking) = &update.asking
+                    && matches!(asking.state, GroupState::Failed { .. })
                 {
                     self.set_sent.take_if(|number| *number == asking.number);
                 }

@@ -37,7 +37,7 @@ pub enum Stall<E> {
 }
 
 /// Builds one batch of a feed.
-pub struct Gathering<'a, J> {
+pub struct BatchBuilder<'a, J> {
     source: Source,
     pub(super) root: &'a Root,
     pub(super) journal: &'a J,
@@ -45,7 +45,7 @@ pub struct Gathering<'a, J> {
     pub(super) batch: Batch,
 }
 
-impl<'a, J: Journal> Gathering<'a, J> {
+impl<'a, J: Journal> BatchBuilder<'a, J> {
     /// Starts a batch at the feed's cursor.
     pub fn new(source: Source, root: &'a Root, journal: &'a J, directory: &'a Directory) -> Self {
         let batch = Batch { after: root.cursor, through: root.cursor, ..Batch::default() };
@@ -70,12 +70,12 @@ impl<'a, J: Journal> Gathering<'a, J> {
         events: &[AnyEvent],
     ) -> Result<(), Stall<J::Error>> {
         let before = self.batch.items.len();
-        let told = case_events(events).any(|event| {
+        let relevant = case_events(events).any(|event| {
             matches!(event, case::Event::Stepped(_) | case::Event::Asked(_) | case::Event::Exchanged(_))
         });
         let added = match (self.source, entity.kind) {
-            (Source::Statuses, Kind::Case) if told => statuses::add(self, &entity.id, index, events),
-            (Source::Facts, Kind::Case) if told => {
+            (Source::Statuses, Kind::Case) if relevant => statuses::add(self, &entity.id, index, events),
+            (Source::Facts, Kind::Case) if relevant => {
                 facts::of_case(self, &entity.id, index).map_err(Stall::from)
             }
             (Source::Facts, Kind::Queue) => {
@@ -129,7 +129,7 @@ pub(super) fn case_events(events: &[AnyEvent]) -> impl Iterator<Item = &case::Ev
 pub(super) fn steps(event: &case::Event) -> &[std::sync::Arc<StepRecord>] {
     match event {
         case::Event::Stepped(stepped) => std::slice::from_ref(&stepped.record),
-        case::Event::Asked(dealt) | case::Event::Exchanged(dealt) => &dealt.records,
+        case::Event::Asked(update) | case::Event::Exchanged(update) => &update.records,
         _ => &[],
     }
 }

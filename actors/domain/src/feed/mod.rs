@@ -22,14 +22,14 @@ mod gather;
 mod statuses;
 mod types;
 
-pub use gather::{Gathering, Journal, Stall};
+pub use gather::{BatchBuilder, Journal, Stall};
 pub use types::{Batch, Command, Event, Held, Item, Part, Reply, Root, Settings, Source, Visit};
 
 use crate::{
     access,
     entity::{
-        Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row, Send,
-        TimerChange,
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
+        Send, TimerChange,
     },
     exchange::{BodyRef, ChannelAnswer, ChannelRequest, LINE_MAX, Outcome},
     level,
@@ -53,10 +53,10 @@ pub const OUT_MAX: usize = 384;
 /// request.
 const AT_ONCE: usize = 64;
 /// How long sending pauses after the channel refuses a message or lets it expire.
-pub const REST_MS: i64 = 5_000;
+pub const PAUSE_MS: i64 = 5_000;
 /// The delay after which answer bodies are deleted even if they do not fill a batch.
 const SWEEP_MS: i64 = 60_000;
-const REST: &str = "rest";
+const PAUSE: &str = "rest";
 const SWEEP: &str = "sweep";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -161,12 +161,12 @@ impl Feed {
     }
 
     /// Takes back a message that the channel did not deliver, and schedules a retry.
-    fn again(&self, number: u64, reason: &str, context: &Context<'_>) -> Decision<Self> {
+    fn retry(&self, number: u64, reason: &str, context: &Context<'_>) -> Decision<Self> {
         let mut decision = decided(vec![Event::Returned { number, reason: line(reason) }], Reply::None);
         if !self.root.resting {
             decision
                 .timers
-                .push(TimerChange::Set { name: REST.to_owned(), due_ms: context.now_ms + REST_MS });
+                .push(TimerChange::Set { name: PAUSE.to_owned(), due_ms: context.now_ms + PAUSE_MS });
         }
         decision
     }
@@ -176,13 +176,13 @@ impl Feed {
             Outcome::Answered => None,
             Outcome::Rejected { reason } | Outcome::Discarded { reason } => Some(line(reason)),
             Outcome::Expired | Outcome::Withdrawn | Outcome::Refused { .. } => {
-                let mut decision = self.again(number, answer.outcome.name(), context);
-                self.spend(answer, context, &mut decision);
+                let mut decision = self.retry(number, answer.outcome.name(), context);
+                self.discard_bodies(answer, context, &mut decision);
                 return decision;
             }
         };
         let mut decision = decided(vec![Event::Ended { number, given_up }], Reply::None);
-        self.spend(answer, context, &mut decision);
+        self.discard_bodies(answer, context, &mut decision);
         if !self.root.resting {
             self.send(self.held.values().filter(|held| held.number != number), &mut decision);
         }
@@ -191,7 +191,7 @@ impl Feed {
 
     /// Queues an answer's bodies for deletion, since nobody reads them. The channel is asked to delete them
     /// in batches.
-    fn spend(&self, answer: &ChannelAnswer, context: &Context<'_>, decision: &mut Decision<Self>) {
+    fn discard_bodies(&self, answer: &ChannelAnswer, context: &Context<'_>, decision: &mut Decision<Self>) {
         let bodies =
             answer.body.iter().chain(&answer.others).filter(|body| body.holder.kind == Kind::Channel);
         let bodies: Vec<_> = bodies.map(|body| (body.holder.id.clone(), body.number)).collect();
@@ -277,7 +277,7 @@ impl Entity for Feed {
             }
             Message::Refused { reason, of } => match of.as_ref() {
                 Message::ChannelRequest(request) => {
-                    self.out(&request.id).map(|number| self.again(number, reason, context))
+                    self.out(&request.id).map(|number| self.retry(number, reason, context))
                 }
                 _ => Some(nothing()),
             },
@@ -292,7 +292,7 @@ impl Entity for Feed {
     fn fire(&self, timer: &str, _context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let mut decision = decided(Vec::new(), Reply::None);
         match timer {
-            REST => {
+            PAUSE => {
                 decision.events.push(Event::Rested);
                 self.send(self.held.values(), &mut decision);
             }
@@ -385,13 +385,15 @@ impl Entity for Feed {
         Vec::new()
     }
 
-    fn kept<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<Kept<'a>> {
+    fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {
         match (input, events.first()) {
             (Input::Command(Command::Take(batch)), Some(Event::Taken { held, .. })) => {
                 let bodies = held.iter().zip(&batch.items);
-                bodies.map(|(held, item)| Kept { number: held.number, body: Some(&item.body.0) }).collect()
+                bodies
+                    .map(|(held, item)| BodyWrite { number: held.number, body: Some(&item.body.0) })
+                    .collect()
             }
-            (_, Some(Event::Ended { number, .. })) => vec![Kept { number: *number, body: None }],
+            (_, Some(Event::Ended { number, .. })) => vec![BodyWrite { number: *number, body: None }],
             _ => Vec::new(),
         }
     }

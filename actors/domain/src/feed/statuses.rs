@@ -3,7 +3,7 @@
 
 use super::{
     Item,
-    gather::{Gathering, Journal, Stall, case_events, steps},
+    gather::{BatchBuilder, Journal, Stall, case_events, steps},
 };
 use crate::{
     case::{State, StepRecord},
@@ -24,7 +24,7 @@ fn statuses(events: &[AnyEvent]) -> impl Iterator<Item = &StepRecord> {
 }
 
 pub(super) fn add<J: Journal>(
-    gathering: &mut Gathering<'_, J>,
+    gathering: &mut BatchBuilder<'_, J>,
     id: &str,
     index: u64,
     events: &[AnyEvent],
@@ -33,7 +33,7 @@ pub(super) fn add<J: Journal>(
         return Ok(());
     }
     let Some(case) = gathering.journal.case(id)? else { return Ok(()) };
-    let Some(applicant) = case.applicants().next().and_then(known_as) else { return Ok(()) };
+    let Some(applicant) = case.applicants().next().and_then(portal_identity) else { return Ok(()) };
     let root = case.head();
     let number = root.number.ok_or_else(|| Stall::NoNumber(id.to_owned()))?.to_string();
     let history = gathering.journal.history(id, index - 1)?;
@@ -68,7 +68,7 @@ pub(super) fn add<J: Journal>(
 }
 
 /// Returns the minimum data by which the portal can identify its user, or `None` if the applicant has none.
-fn known_as(applicant: &Applicant) -> Option<Value> {
+fn portal_identity(applicant: &Applicant) -> Option<Value> {
     let person = |name: &PersonName,
                   (snils, inn): (&str, &str),
                   passport: Option<&IdentityDocument>,
@@ -95,7 +95,7 @@ fn known_as(applicant: &Applicant) -> Option<Value> {
         Applicant::ForeignPerson(one) => person(&one.name, (&one.snils, ""), None, &one.citizenship),
         Applicant::SoleTrader(one) => business(&one.ogrnip, &one.inn),
         Applicant::LegalEntity(one) => business(&one.ogrn, &one.inn),
-        Applicant::AuthorisedRepresentative(one) => known_as(&one.principal),
+        Applicant::AuthorisedRepresentative(one) => portal_identity(&one.principal),
         Applicant::ForeignEntityRepresentative(_) => None,
     }
 }

@@ -1,7 +1,7 @@
 //! The commands, events and state of a feed.
 
 use crate::{
-    command::{KEEPERS, NODE, begins, rows},
+    command::{ADMINS, NODE, begins, rows},
     entity::{EntityRef, Kind},
     exchange::{BodyRef, Content},
     level,
@@ -65,7 +65,7 @@ pub enum Command {
 
 // Both count as new work and can wait, because the journal retains the events.
 rows! { Command {
-    Self::Configure { .. } => begins(&["/okno.v1.ChannelService/InstallModule"], KEEPERS).since(level::STATE),
+    Self::Configure { .. } => begins(&["/okno.v1.ChannelService/InstallModule"], ADMINS).since(level::STATE),
     Self::Take(_) => begins(&[], NODE).since(level::STATE),
 } }
 

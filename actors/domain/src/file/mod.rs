@@ -5,7 +5,7 @@
 //!
 //! - [`Command::Stored`] is issued only once the bytes are on the disks of a quorum, and lists those members.
 //! - `references` counts the [`held`] messages not yet matched by [`released`]. Neither is ever refused.
-//! - A file is removed only by a commit, at least [`KEPT_DAYS`] after it was last stored or released, and
+//! - A file is removed only by a commit, at least [`RETENTION_DAYS`] after it was last stored or released, and
 //!   never while it is held.
 //! - Until then, its set of readers only grows.
 
@@ -30,10 +30,10 @@ use std::collections::BTreeSet;
 
 /// How long an unreferenced file is retained, so that a mistake can be undone or an interrupted reception
 /// continued.
-pub const KEPT_DAYS: i64 = 7;
+pub const RETENTION_DAYS: i64 = 7;
 /// How long an unreferenced file is retained once offices can work offline. An office that uses a file the
 /// day after its upload may sync ten days later.
-pub const KEPT_DAYS_WITH_OFFICES: i64 = 14;
+pub const RETENTION_DAYS_WITH_OFFICES: i64 = 14;
 const TIMER: &str = "unheld";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -45,7 +45,7 @@ pub struct File {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Root {
     /// The file's metadata, or `None` if it was never stored or has been removed.
-    pub kept: Option<Facts>,
+    pub kept: Option<FileInfo>,
     /// When the file was last stored or removed, or 0 if neither has happened.
     pub changed_ms: i64,
     pub references: u64,
@@ -55,12 +55,12 @@ pub struct Root {
     pub brought_by: Option<Reader>,
     /// The metadata of a removed file. A hold that arrives too late, e.g. after a restore, revives it as a
     /// missing file, which nodes then report and backups can restore.
-    pub removed: Option<Facts>,
+    pub removed: Option<FileInfo>,
 }
 
 /// The metadata that a node determined when the upload finished.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Facts {
+pub struct FileInfo {
     /// The size in bytes.
     pub size: u64,
     pub media: Media,
@@ -95,17 +95,17 @@ impl Reader {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Records that a file was stored. For an existing file, it restarts the retention period.
-    Stored { facts: Facts, reader: Reader },
+    Stored { facts: FileInfo, reader: Reader },
 }
 
 // This counts as completion, because free space was checked before the upload began.
 rows! { Command {
-    Self::Stored { .. } => completes(&[], NODE).since(level::PAPERS),
+    Self::Stored { .. } => completes(&[], NODE).since(level::DOCUMENTS),
 } }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
-    Stored { facts: Facts, reader: Reader, until_ms: Option<i64> },
+    Stored { facts: FileInfo, reader: Reader, until_ms: Option<i64> },
     Held { reader: Reader },
     Released { until_ms: Option<i64> },
     Removed { readers: Vec<Reader> },
@@ -127,7 +127,7 @@ impl File {
 
     /// Returns a reference to the file under a display name, or `None` if the file is not stored.
     pub fn named(&self, id: FileId, name: &str) -> Option<FileRef> {
-        let Facts { size, media, pages, .. } = self.root.kept.as_ref()?;
+        let FileInfo { size, media, pages, .. } = self.root.kept.as_ref()?;
         Some(FileRef { id, size: *size, media: *media, pages: *pages, name: plain_name(name) })
     }
 }
@@ -143,7 +143,11 @@ fn decision(event: Event, until_ms: Option<i64>, sends: Vec<Send>) -> Decision<F
 
 /// Returns when a file with this many references is removed: never, unless it has none.
 fn until(references: u64, context: &Context<'_>) -> Option<i64> {
-    let days = if level::allows(context.level, level::OFFICES) { KEPT_DAYS_WITH_OFFICES } else { KEPT_DAYS };
+    let days = if level::allows(context.level, level::OFFICES) {
+        RETENTION_DAYS_WITH_OFFICES
+    } else {
+        RETENTION_DAYS
+    };
     (references == 0).then_some(context.now_ms + days * DAY_MS)
 }
 
@@ -239,7 +243,7 @@ impl Entity for File {
     }
 
     fn level(_event: &Event) -> u32 {
-        level::PAPERS
+        level::DOCUMENTS
     }
 
     fn root(&self) -> Root {
@@ -260,9 +264,9 @@ impl Entity for File {
         };
         match part {
             None => vec![
-                tables::file_kept(*changed_ms),
-                tables::file_named(),
-                tables::file_brought(&by.part(), *changed_ms, facts.size),
+                tables::file_stored(*changed_ms),
+                tables::file_by_id(),
+                tables::file_uploaded(&by.part(), *changed_ms, facts.size),
             ],
             Some(_) => Vec::new(),
         }

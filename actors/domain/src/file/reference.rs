@@ -94,8 +94,9 @@ pub struct FileRef {
 /// direction controls, and truncates to [`NAME_MAX`] characters.
 pub fn plain_name(name: &str) -> String {
     let last = name.rsplit(['/', '\\']).next().unwrap_or_default();
-    let steers = |c: &char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    last.trim().chars().filter(|c| !steers(c)).take(NAME_MAX).collect()
+    let is_unsafe =
+        |c: &char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    last.trim().chars().filter(|c| !is_unsafe(c)).take(NAME_MAX).collect()
 }
 
 /// Returns the message that adds a reference to a file and lets the officers of `office` read it. Answered by

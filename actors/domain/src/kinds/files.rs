@@ -1,8 +1,8 @@
 //! Parses and validates the data kinds in a module file. All problems are reported at once.
 
 use super::{
-    Choice, DataKind, EXTRAS, FIELDS_MAX, Field, Holds, KINDS_MAX, KindsModule, MODULES_MAX, PAGE, Proposal,
-    Scope, VALUE_MAX, fill,
+    Choice, DataKind, EXTRAS, FIELDS_MAX, Field, FieldType, KINDS_MAX, KindsModule, MODULES_MAX, PAGE,
+    Proposal, Scope, VALUE_MAX, fill,
 };
 use crate::{
     catalogue::{
@@ -17,7 +17,7 @@ use serde::{Deserialize, de::IgnoredAny};
 use std::fmt::Display;
 
 /// The default maximum length of a text field, in characters.
-const TEXT_USUAL: u16 = 200;
+const TEXT_DEFAULT_MAX: u16 = 200;
 /// The maximum time to wait for an answer: a year.
 const EXPIRES_MAX_MS: i64 = 366 * 86_400_000;
 
@@ -83,7 +83,7 @@ struct FieldV1 {
     label: TextV1,
     hint: Option<TextV1>,
     #[serde(rename = "type")]
-    holds: HoldsV1,
+    holds: FieldTypeV1,
     #[serde(default)]
     required: bool,
     #[serde(default)]
@@ -103,7 +103,7 @@ struct FieldV1 {
 
 #[derive(Deserialize, Clone, Copy)]
 #[serde(rename_all = "snake_case")]
-enum HoldsV1 {
+enum FieldTypeV1 {
     Text,
     Day,
     Uin,
@@ -175,22 +175,22 @@ impl From<FieldV1> for Field {
     fn from(field: FieldV1) -> Self {
         let (length, choices) = (field.length, field.choices.into_iter());
         let holds = match field.holds {
-            HoldsV1::Text => Holds::Text { max: field.max.unwrap_or(TEXT_USUAL) },
-            HoldsV1::Day => Holds::Day { not_before: field.not_before },
-            HoldsV1::Uin => Holds::Uin,
-            HoldsV1::Inn => Holds::Inn { length },
-            HoldsV1::Ogrn => Holds::Ogrn { length },
-            HoldsV1::Snils => Holds::Snils,
-            HoldsV1::Digits => Holds::Digits { length },
-            HoldsV1::Phone => Holds::Phone,
-            HoldsV1::Email => Holds::Email,
-            HoldsV1::Choice => Holds::Choice(
+            FieldTypeV1::Text => FieldType::Text { max: field.max.unwrap_or(TEXT_DEFAULT_MAX) },
+            FieldTypeV1::Day => FieldType::Day { not_before: field.not_before },
+            FieldTypeV1::Uin => FieldType::Uin,
+            FieldTypeV1::Inn => FieldType::Inn { length },
+            FieldTypeV1::Ogrn => FieldType::Ogrn { length },
+            FieldTypeV1::Snils => FieldType::Snils,
+            FieldTypeV1::Digits => FieldType::Digits { length },
+            FieldTypeV1::Phone => FieldType::Phone,
+            FieldTypeV1::Email => FieldType::Email,
+            FieldTypeV1::Choice => FieldType::Choice(
                 choices
                     .map(|one| Choice { value: one.value, label: one.label.into(), when: one.when })
                     .collect(),
             ),
-            HoldsV1::Payers => Holds::Payers,
-            HoldsV1::Document => Holds::Document,
+            FieldTypeV1::Payers => FieldType::Payers,
+            FieldTypeV1::Document => FieldType::Document,
         };
         Self {
             name: field.name,
@@ -206,9 +206,9 @@ impl From<FieldV1> for Field {
 }
 
 #[derive(Default)]
-struct Finder(Vec<Problem>);
+struct Checker(Vec<Problem>);
 
-impl Finder {
+impl Checker {
     fn must(&mut self, holds: bool, key: impl Display, expected: impl Display, found: impl Display) {
         if !holds {
             let found = found.to_string().chars().take(80).collect();
@@ -290,13 +290,13 @@ impl Finder {
         }
         let length = format!("{at}.length");
         match &field.holds {
-            Holds::Text { max } => {
+            FieldType::Text { max } => {
                 let good = (1..=VALUE_MAX).contains(&usize::from(*max));
                 self.must(good, format!("{at}.max"), format!("1 to {VALUE_MAX}"), max);
             }
-            Holds::Day { not_before } => {
+            FieldType::Day { not_before } => {
                 let day =
-                    kind.field(not_before).is_some_and(|other| matches!(other.holds, Holds::Day { .. }));
+                    kind.field(not_before).is_some_and(|other| matches!(other.holds, FieldType::Day { .. }));
                 self.must(
                     not_before.is_empty() || day,
                     format!("{at}.not_before"),
@@ -304,10 +304,10 @@ impl Finder {
                     not_before,
                 );
             }
-            Holds::Inn { length: n } => self.must([0, 10, 12].contains(n), length, "10 or 12", n),
-            Holds::Ogrn { length: n } => self.must([0, 13, 15].contains(n), length, "13 or 15", n),
-            Holds::Digits { length: n } => self.must(*n > 0, length, "1 to 255", n),
-            Holds::Choice(choices) => {
+            FieldType::Inn { length: n } => self.must([0, 10, 12].contains(n), length, "10 or 12", n),
+            FieldType::Ogrn { length: n } => self.must([0, 13, 15].contains(n), length, "13 or 15", n),
+            FieldType::Digits { length: n } => self.must(*n > 0, length, "1 to 255", n),
+            FieldType::Choice(choices) => {
                 let good = (1..=LIST_MAX).contains(&choices.len());
                 self.must(good, format!("{at}.choices"), format!("1 to {LIST_MAX}"), choices.len());
                 for (n, choice) in choices.iter().enumerate() {
@@ -317,7 +317,12 @@ impl Finder {
                     self.text(format!("{at}.choices[{n}].label"), &choice.label);
                 }
             }
-            Holds::Uin | Holds::Snils | Holds::Phone | Holds::Email | Holds::Payers | Holds::Document => {}
+            FieldType::Uin
+            | FieldType::Snils
+            | FieldType::Phone
+            | FieldType::Email
+            | FieldType::Payers
+            | FieldType::Document => {}
         }
     }
 }
@@ -326,7 +331,7 @@ impl KindsModule {
     /// Returns the module's problems, both by itself and in combination with the catalogue's other modules.
     /// It may name services that the region lacks, because a module is written for all regions.
     pub fn problems(&self, catalogue: &Catalogue) -> Vec<Problem> {
-        let mut found = Finder::default();
+        let mut found = Checker::default();
         found.code("module.code", &self.code);
         found.text("module.title", &self.title);
         found.code("module.channel", &self.channel);
@@ -338,12 +343,12 @@ impl KindsModule {
             let first = self.kinds[..n].iter().all(|other| other.code != kind.code);
             found.must(first, format!("{at}.code"), "each code once", &kind.code);
             if let Some((owner, _)) = catalogue.data_kind(&kind.code) {
-                let told = format!("{} of the module {}", kind.code, owner.code);
+                let owner_text = format!("{} of the module {}", kind.code, owner.code);
                 found.must(
                     owner.code == self.code,
                     format!("{at}.code"),
                     "a code that no other module has",
-                    told,
+                    owner_text,
                 );
             }
             found.kind(&at, kind);

@@ -61,7 +61,7 @@ fn days_ago(fill: &str) -> Option<u16> {
 
 /// The context from which a request's fields are prefilled.
 #[derive(Debug, Clone, Copy)]
-pub struct Filling<'a> {
+pub struct FillContext<'a> {
     pub case: &'a Case,
     pub case_id: &'a str,
     /// The index of the applicant that the request is about, from 0.
@@ -88,7 +88,7 @@ pub struct Offer<'a> {
 
 /// The data of an applicant of any kind, flattened for prefilling.
 #[derive(Default)]
-struct Known<'a> {
+struct ApplicantData<'a> {
     name: Option<&'a PersonName>,
     born: Option<Date>,
     birth_place: &'a str,
@@ -101,9 +101,9 @@ struct Known<'a> {
     contact: Option<&'a Contact>,
 }
 
-fn known(applicant: &Applicant) -> Known<'_> {
+fn known(applicant: &Applicant) -> ApplicantData<'_> {
     match applicant {
-        Applicant::Person(one) => Known {
+        Applicant::Person(one) => ApplicantData {
             name: Some(&one.name),
             born: one.birth_date,
             birth_place: &one.birth_place,
@@ -112,9 +112,9 @@ fn known(applicant: &Applicant) -> Known<'_> {
             inn: &one.inn,
             document: one.identity.as_ref(),
             contact: Some(&one.contact),
-            ..Known::default()
+            ..ApplicantData::default()
         },
-        Applicant::ForeignPerson(one) => Known {
+        Applicant::ForeignPerson(one) => ApplicantData {
             name: Some(&one.name),
             born: one.birth_date,
             birth_place: &one.birth_place,
@@ -122,26 +122,26 @@ fn known(applicant: &Applicant) -> Known<'_> {
             snils: &one.snils,
             document: one.identity.as_ref(),
             contact: Some(&one.contact),
-            ..Known::default()
+            ..ApplicantData::default()
         },
-        Applicant::SoleTrader(one) => Known {
+        Applicant::SoleTrader(one) => ApplicantData {
             name: Some(&one.name),
             inn: &one.inn,
             ogrn: &one.ogrnip,
             contact: Some(&one.contact),
-            ..Known::default()
+            ..ApplicantData::default()
         },
-        Applicant::LegalEntity(one) => Known {
+        Applicant::LegalEntity(one) => ApplicantData {
             inn: &one.inn,
             kpp: &one.kpp,
             ogrn: &one.ogrn,
             contact: Some(&one.contact),
-            ..Known::default()
+            ..ApplicantData::default()
         },
         Applicant::ForeignEntityRepresentative(one) => {
-            Known { contact: Some(&one.contact), ..Known::default() }
+            ApplicantData { contact: Some(&one.contact), ..ApplicantData::default() }
         }
-        Applicant::AuthorisedRepresentative(_) => Known::default(),
+        Applicant::AuthorisedRepresentative(_) => ApplicantData::default(),
     }
 }
 
@@ -176,8 +176,8 @@ fn of_applicant(applicant: &Applicant, what: &str) -> Option<String> {
     })
 }
 
-impl<'a> Filling<'a> {
-    fn gives(&self, fill: &str) -> Option<String> {
+impl<'a> FillContext<'a> {
+    fn source_value(&self, fill: &str) -> Option<String> {
         if let Some(what) = fill.strip_prefix("applicant.") {
             return of_applicant(self.case.applicants().nth(self.applicant)?, what);
         }
@@ -185,7 +185,7 @@ impl<'a> Filling<'a> {
         let office = self.directory.office(&head.office);
         Some(match fill {
             "case.id" => self.case_id.to_owned(),
-            "case.number" => head.shown_number()?.to_string(),
+            "case.number" => head.public_number()?.to_string(),
             "case.service" => head.service.clone(),
             "case.service_name" => self.catalogue.service(&head.service)?.name.ru.clone(),
             "case.accepted_on" => head.due.as_ref()?.accepted_on.to_string(),
@@ -222,7 +222,7 @@ impl<'a> Filling<'a> {
                     let holds = |one: &&Proposal| {
                         one.scope.holds(service, receiver)
                             && (one.documents.is_empty()
-                                || wanted.iter().any(|paper| one.documents.contains(&paper.code)))
+                                || wanted.iter().any(|document| one.documents.contains(&document.code)))
                     };
                     Offer {
                         module,
@@ -249,26 +249,30 @@ fn wanted<'a>(case: &'a Case, catalogue: &'a Catalogue) -> impl Iterator<Item = 
         .service(&case.head().service)
         .into_iter()
         .flat_map(|service| service.interagency_documents());
-    all.filter(|paper| case.documents().all(|brought| brought.kind != paper.code))
+    all.filter(|document| case.documents().all(|supplied| supplied.kind != document.code))
 }
 
 /// Returns the missing interagency documents that none of the offers provides. An officer must request them
 /// by other means.
-pub fn ungiven<'a>(case: &'a Case, catalogue: &'a Catalogue, offers: &[Offer<'_>]) -> Vec<&'a DocumentKind> {
+pub fn not_offered<'a>(
+    case: &'a Case,
+    catalogue: &'a Catalogue,
+    offers: &[Offer<'_>],
+) -> Vec<&'a DocumentKind> {
     let proposals =
         || offers.iter().filter(|offer| offer.reason.is_some()).flat_map(|offer| &offer.kind.proposals);
     wanted(case, catalogue)
-        .filter(|paper| !proposals().any(|one| one.documents.contains(&paper.code)))
+        .filter(|document| !proposals().any(|one| one.documents.contains(&document.code)))
         .collect()
 }
 
 impl DataKind {
     /// Returns the prefilled field values, formatted for display. Values that a field would reject are
     /// omitted, such as a person's ИНН where a company's is required.
-    pub fn filled(&self, filling: &Filling<'_>) -> BTreeMap<String, String> {
+    pub fn filled(&self, filling: &FillContext<'_>) -> BTreeMap<String, String> {
         let mut filled = BTreeMap::new();
         for field in &self.fields {
-            let texts = filling.gives(&field.fill).into_iter().chain([field.default.clone()]);
+            let texts = filling.source_value(&field.fill).into_iter().chain([field.default.clone()]);
             let value = texts.filter(|text| !text.is_empty()).find_map(|text| field.holds.read(&text).ok());
             filled.extend(value.map(|value| (field.name.clone(), field.holds.written(&value))));
         }

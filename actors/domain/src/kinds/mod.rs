@@ -12,9 +12,9 @@ mod fill;
 mod payers;
 mod values;
 
-pub use fill::{Filling, Offer, ungiven};
+pub use fill::{FillContext, Offer, not_offered};
 pub use payers::shown as payer_shown;
-pub use values::{Faults, Request};
+pub use values::{FieldErrors, Request};
 
 use crate::catalogue::{Catalogue, ReceiverKind, Text};
 use serde::{Deserialize, Serialize};
@@ -87,7 +87,7 @@ pub struct Field {
     pub label: Text,
     /// A hint for the officer. Empty in both languages if there is none.
     pub hint: Text,
-    pub holds: Holds,
+    pub holds: FieldType,
     pub required: bool,
     /// The name of the source that prefills the field, as in the module file. Empty if there is none.
     pub fill: String,
@@ -99,7 +99,7 @@ pub struct Field {
 
 /// The type of a field's value. A `length` of 0 allows every length that is valid for the identifier.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Holds {
+pub enum FieldType {
     /// One line of at most `max` characters.
     Text {
         max: u16,
@@ -135,7 +135,7 @@ pub struct Choice {
     pub when: String,
 }
 
-impl Holds {
+impl FieldType {
     /// Returns the type's name in module files and in the API.
     pub const fn name(&self) -> &'static str {
         match self {

@@ -31,7 +31,7 @@ const TRADER: &str = "ИП";
 /// Returns the documents under which an applicant may be charged, in the format that [`read`] parses.
 pub(super) fn of(applicant: &Applicant) -> String {
     let named = |word: &str, number: &str| (!number.is_empty()).then(|| format!("{word} {number}"));
-    let paper = |identity: &Option<IdentityDocument>| {
+    let document = |identity: &Option<IdentityDocument>| {
         let identity = identity.as_ref()?;
         let (_, word, _) =
             DOCUMENTS.iter().find(|(_, _, kind)| !kind.is_empty() && *kind == identity.kind)?;
@@ -39,9 +39,9 @@ pub(super) fn of(applicant: &Applicant) -> String {
     };
     let all = match applicant {
         Applicant::Person(one) => {
-            vec![paper(&one.identity), named("СНИЛС", &one.snils), named("ИНН", &one.inn)]
+            vec![document(&one.identity), named("СНИЛС", &one.snils), named("ИНН", &one.inn)]
         }
-        Applicant::ForeignPerson(one) => vec![paper(&one.identity), named("СНИЛС", &one.snils)],
+        Applicant::ForeignPerson(one) => vec![document(&one.identity), named("СНИЛС", &one.snils)],
         Applicant::SoleTrader(one) => vec![named(TRADER, &one.inn), named("ИНН", &one.inn)],
         Applicant::LegalEntity(one) => vec![named("ИНН", &format!("{}/{}", one.inn, one.kpp))],
         Applicant::ForeignEntityRepresentative(_) | Applicant::AuthorisedRepresentative(_) => Vec::new(),
@@ -77,7 +77,7 @@ pub(super) fn read(typed: &str) -> Result<Vec<String>, Text> {
 
 fn id(typed: &str) -> Option<String> {
     let upper = typed.to_uppercase();
-    let bare = |text: &str| text.chars().filter(|sign| sign.is_alphanumeric()).collect::<String>();
+    let bare = |text: &str| text.chars().filter(|ch| ch.is_alphanumeric()).collect::<String>();
     if let Some(inn) = upper.strip_prefix(TRADER).map(bare) {
         return validators::inn_of_person(&inn).ok().map(|()| format!("4000000000{inn}"));
     }
@@ -94,7 +94,7 @@ fn id(typed: &str) -> Option<String> {
     let code = match (code, length) {
         ("", 22) => {
             let head = number.starts_with(['1', '2', '3', '4'])
-                && number.chars().take(3).all(|sign| sign.is_ascii_digit());
+                && number.chars().take(3).all(|ch| ch.is_ascii_digit());
             return head.then_some(number);
         }
         ("" | "01", 10) if digits => "01",

@@ -1,8 +1,10 @@
 //! Converts an officer's typed input into a data request, and a request back into text.
 
-use super::{DataKind, EXTRAS, Field, Filling, Holds, PAGE, VALUE_MAX, fill::OFFICER_SNILS, payers, text};
+use super::{
+    DataKind, EXTRAS, Field, FieldType, FillContext, PAGE, VALUE_MAX, fill::OFFICER_SNILS, payers, text,
+};
 use crate::{
-    case::{AskBody, Case},
+    case::{Case, RequestBody},
     catalogue::Text,
     entity::Refusal,
     exchange::{Content, LINE_MAX},
@@ -22,21 +24,21 @@ pub struct Request(Map<String, Value>);
 
 /// The validation errors of a request's fields, in field order, as (name, label, message).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub struct Faults(pub Vec<(String, Text, Text)>);
+pub struct FieldErrors(pub Vec<(String, Text, Text)>);
 
-impl Faults {
-    fn add(&mut self, field: &Field, fault: Text) {
-        self.0.push((field.name.clone(), field.label.clone(), fault));
+impl FieldErrors {
+    fn add(&mut self, field: &Field, error: Text) {
+        self.0.push((field.name.clone(), field.label.clone(), error));
     }
 
     /// Returns a refusal whose message describes the first error and whose details list all.
     pub fn refusal(&self) -> Refusal {
-        let mut refusal = self.0.iter().fold(refuse(FIELD_INVALID), |refusal, (name, _, fault)| {
-            refusal.with(name.clone(), fault.en.clone())
+        let mut refusal = self.0.iter().fold(refuse(FIELD_INVALID), |refusal, (name, _, error)| {
+            refusal.with(name.clone(), error.en.clone())
         });
-        if let Some((_, label, fault)) = self.0.first() {
-            refusal.text_ru = format!("{}: {}", label.ru, fault.ru);
-            refusal.text_en = format!("{}: expected {}", label.en, fault.en);
+        if let Some((_, label, error)) = self.0.first() {
+            refusal.text_ru = format!("{}: {}", label.ru, error.ru);
+            refusal.text_en = format!("{}: expected {}", label.en, error.en);
         }
         refusal
     }
@@ -52,7 +54,7 @@ fn checked(typed: &str, name: &str, only: u8, checks: [Form; 2]) -> Result<Value
     let numeric = digits.bytes().all(|byte| byte.is_ascii_digit());
     match allowed.iter().find(|(length, _)| numeric && usize::from(*length) == digits.len()) {
         Some((_, check)) if check(&digits).is_ok() => Ok(digits.into()),
-        Some(_) => Err(slip(name)),
+        Some(_) => Err(check_digit_error(name)),
         None => {
             let mut lengths: Vec<_> = allowed.iter().map(|(length, _)| length.to_string()).collect();
             lengths.dedup();
@@ -64,7 +66,7 @@ fn checked(typed: &str, name: &str, only: u8, checks: [Form; 2]) -> Result<Value
     }
 }
 
-fn slip(name: &str) -> Text {
+fn check_digit_error(name: &str) -> Text {
     text(
         format!("в {name} опечатка: не сходится контрольное число"),
         format!("{name} whose check digits agree"),
@@ -90,7 +92,7 @@ fn files_of(case: &Case, number: &Value) -> Result<Value, Text> {
     Ok(scan.files.iter().map(named).collect())
 }
 
-impl Holds {
+impl FieldType {
     /// Validates a non-empty typed text and returns the value to send.
     pub(super) fn read(&self, typed: &str) -> Result<Value, Text> {
         let long = |max: usize| {
@@ -115,7 +117,9 @@ impl Holds {
                 let uin = typed::separated(typed).replace([' ', '-'], "").to_uppercase();
                 match (validators::uin(&uin), uin.chars().count()) {
                     (Ok(()), _) => Ok(uin.into()),
-                    (_, 20 | 25) if uin.bytes().all(|byte| byte.is_ascii_digit()) => Err(slip("УИН")),
+                    (_, 20 | 25) if uin.bytes().all(|byte| byte.is_ascii_digit()) => {
+                        Err(check_digit_error("УИН"))
+                    }
                     (_, count) => Err(text(
                         format!("в УИН 20 знаков или 25 цифр, а здесь {count}"),
                         "УИН of 20 letters and digits, or of 25 digits",
@@ -205,22 +209,26 @@ impl Field {
 impl DataKind {
     /// Prepares an earlier request for resending by the current officer, replacing the original sender's
     /// СНИЛС with theirs.
-    pub fn again(&self, mut earlier: Request, filling: &Filling<'_>) -> Result<Request, Faults> {
-        let mut faults = Faults::default();
+    pub fn for_resend(
+        &self,
+        mut earlier: Request,
+        filling: &FillContext<'_>,
+    ) -> Result<Request, FieldErrors> {
+        let mut errors = FieldErrors::default();
         for field in self.fields.iter().filter(|field| field.is_officers()) {
             match field.holds.read(filling.officer_snils) {
                 Ok(value) if !filling.officer_snils.is_empty() => {
                     drop(earlier.0.insert(field.name.clone(), value))
                 }
-                _ if field.required => faults.add(field, no_snils()),
+                _ if field.required => errors.add(field, no_snils()),
                 _ => drop(earlier.0.remove(&field.name)),
             }
         }
-        if faults.0.is_empty() { Ok(earlier) } else { Err(faults) }
+        if errors.0.is_empty() { Ok(earlier) } else { Err(errors) }
     }
 
     /// Returns true if two requests are equal apart from the sender's СНИЛС.
-    pub fn asks_the_same(&self, one: &Request, other: &Request) -> bool {
+    pub fn is_same_request(&self, one: &Request, other: &Request) -> bool {
         let mut names = one.0.keys().chain(other.0.keys());
         names.all(|name| {
             one.0.get(name) == other.0.get(name) || self.field(name).is_some_and(Field::is_officers)
@@ -236,9 +244,9 @@ impl DataKind {
     pub fn request(
         &self,
         typed: &BTreeMap<String, String>,
-        filling: &Filling<'_>,
-    ) -> Result<Request, Faults> {
-        let (mut request, mut faults) = (Map::new(), Faults::default());
+        filling: &FillContext<'_>,
+    ) -> Result<Request, FieldErrors> {
+        let (mut request, mut errors) = (Map::new(), FieldErrors::default());
         let mut filled = self.filled(filling);
         if self.one_of.iter().any(|name| typed.contains_key(name)) {
             filled.retain(|name, _| !self.one_of.contains(name));
@@ -249,17 +257,17 @@ impl DataKind {
             let value = own.or(filled.get(&field.name)).filter(|value| !typed::line(value).is_empty());
             given.extend(value.and(Some(field)).filter(|_| self.one_of.contains(&field.name)));
             let read = |value: &String| match (&field.holds, field.holds.read(value)?) {
-                (Holds::Document, number) => files_of(filling.case, &number),
+                (FieldType::Document, number) => files_of(filling.case, &number),
                 (_, value) => Ok(value),
             };
             match value.map(read) {
                 Some(Ok(value)) => drop(request.insert(field.name.clone(), value)),
-                Some(Err(fault)) => faults.add(field, fault),
-                None if field.required && field.is_officers() => faults.add(field, no_snils()),
+                Some(Err(error)) => errors.add(field, error),
+                None if field.required && field.is_officers() => errors.add(field, no_snils()),
                 None if field.required && field.fixed => {
-                    faults.add(field, text("в деле этого пока нет", "a case that has it"));
+                    errors.add(field, text("в деле этого пока нет", "a case that has it"));
                 }
-                None if field.required => faults.add(field, text("заполните это поле", "a value")),
+                None if field.required => errors.add(field, text("заполните это поле", "a value")),
                 None => {}
             }
         }
@@ -267,10 +275,10 @@ impl DataKind {
         if let Some(field) = given.last().or(group.first()).filter(|_| given.len() != 1) {
             let labels = |english| group.iter().map(|field| field.label.of(english)).collect::<Vec<_>>();
             let (ru, en) = (labels(false).join(" или "), labels(true).join(" or "));
-            faults.add(field, text(format!("укажите что-то одно: {ru}"), format!("just one of {en}")));
+            errors.add(field, text(format!("укажите что-то одно: {ru}"), format!("just one of {en}")));
         }
         for field in &self.fields {
-            let Holds::Day { not_before } = &field.holds else { continue };
+            let FieldType::Day { not_before } = &field.holds else { continue };
             let day = |name: &str| request.get(name).and_then(Value::as_str);
             // ISO dates with four-digit years sort correctly as text.
             if let (Some(own), Some(other), Some(first)) =
@@ -278,34 +286,34 @@ impl DataKind {
                 && own < other
             {
                 let Text { ru, en } = &first.label;
-                faults
+                errors
                     .add(field, text(format!("не раньше, чем «{ru}»"), format!("a day not before \"{en}\"")));
             }
         }
         if let Some(name) = typed.keys().find(|name| self.field(name).is_none()) {
             let name: String = name.chars().take(64).collect();
             let names = self.fields.iter().map(|field| field.name.as_str()).collect::<Vec<_>>().join(", ");
-            let fault = text(format!("такого поля нет; есть {names}"), format!("one of the fields {names}"));
-            faults.0.push((name.clone(), text(&name, &name), fault));
+            let error = text(format!("такого поля нет; есть {names}"), format!("one of the fields {names}"));
+            errors.0.push((name.clone(), text(&name, &name), error));
         }
-        let documents = self.fields.iter().filter(|field| field.holds == Holds::Document);
+        let documents = self.fields.iter().filter(|field| field.holds == FieldType::Document);
         let files: Vec<_> =
             documents.filter_map(|field| request.get(&field.name)?.as_array()).flatten().cloned().collect();
         if !files.is_empty() {
             request.insert(EXTRAS.to_owned(), json!({ "attachments": files }));
         }
-        if faults.0.is_empty() { Ok(Request(request)) } else { Err(faults) }
+        if errors.0.is_empty() { Ok(Request(request)) } else { Err(errors) }
     }
 
     /// Returns the request's fields that have a value, each with the value as display text.
-    pub fn told<'a>(
+    pub fn display_values<'a>(
         &'a self,
         request: &'a Request,
         english: bool,
     ) -> impl Iterator<Item = (&'a Field, String)> {
         self.fields.iter().filter_map(move |field| {
             let written = field.holds.written(request.0.get(&field.name)?);
-            let Holds::Choice(choices) = &field.holds else { return Some((field, written)) };
+            let FieldType::Choice(choices) = &field.holds else { return Some((field, written)) };
             let label =
                 choices.iter().find(|one| one.value == written).map(|one| one.label.of(english).to_owned());
             Some((field, label.unwrap_or(written)))
@@ -320,8 +328,8 @@ impl DataKind {
 
     /// Returns the body that a case sends and stores. The subject is in Russian, like everything in a case's
     /// history.
-    pub fn body(&self, request: &Request) -> AskBody {
-        let own = self.told(request, false).filter(|(field, _)| !field.fixed);
+    pub fn body(&self, request: &Request) -> RequestBody {
+        let own = self.display_values(request, false).filter(|(field, _)| !field.fixed);
         let values: Vec<_> = own.take(SUBJECT_VALUES).map(|(_, value)| value).collect();
         let mut subject = self.title.ru.clone();
         if request.page() > 1 {
@@ -330,7 +338,7 @@ impl DataKind {
         if !values.is_empty() {
             subject = format!("{subject}: {}", values.join("; "));
         }
-        AskBody {
+        RequestBody {
             subject: subject.chars().take(LINE_MAX).collect(),
             key: String::new(),
             body: Content(Value::Object(request.0.clone()).to_string().into_bytes()),

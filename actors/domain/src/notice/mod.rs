@@ -9,7 +9,7 @@
 
 pub mod rules;
 
-pub use rules::{Quiet, Route, Rules, Template};
+pub use rules::{QuietHours, Route, Rules, Template};
 
 use crate::exchange::Content;
 use serde::{Deserialize, Serialize};
@@ -17,14 +17,14 @@ use std::collections::BTreeMap;
 
 /// The method by which a notice is delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Way {
+pub enum Method {
     Mail,
     Sms,
     /// A voice call (R-I13). Requires [`crate::level::STATE`].
     Call,
 }
 
-impl Way {
+impl Method {
     pub const ALL: [Self; 3] = [Self::Mail, Self::Sms, Self::Call];
 
     /// Returns the method's name, which is also the request kind in the channel.
@@ -108,7 +108,7 @@ pub struct Order<'a> {
     /// The subject template, which is empty for an SMS. For a call, `text` is empty too.
     pub subject: &'a str,
     pub text: &'a str,
-    /// The values for all names in [`Way::facts`]. Unknown values are empty.
+    /// The values for all names in [`Method::facts`]. Unknown values are empty.
     pub facts: BTreeMap<&'static str, String>,
 }
 

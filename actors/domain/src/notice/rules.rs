@@ -1,7 +1,7 @@
 //! A region's rules for notices: the occasions, templates, channels and quiet hours. They are one TOML file,
 //! which the catalogue stores as written. `ops/notices/rules.toml` is the shipped one.
 
-use super::{Occasion, Way};
+use super::{Method, Occasion};
 use crate::{
     channel::settings::is_code,
     entity::Refusal,
@@ -30,7 +30,7 @@ const DAY_MINUTES: i64 = 24 * 60;
 pub struct Rules {
     /// The file's source text, including comments.
     pub source: String,
-    pub routes: BTreeMap<Way, Route>,
+    pub routes: BTreeMap<Method, Route>,
     pub templates: Vec<Template>,
     /// The number of days after which an unsent notice fails.
     pub try_days: u8,
@@ -43,13 +43,13 @@ pub struct Rules {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Route {
     pub channel: String,
-    pub quiet: Option<Quiet>,
+    pub quiet: Option<QuietHours>,
 }
 
 /// Quiet hours, during which no notices are sent, in minutes from the office's midnight. `until` may be on
 /// the next day.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Quiet {
+pub struct QuietHours {
     pub from: u16,
     pub until: u16,
 }
@@ -57,13 +57,13 @@ pub struct Quiet {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Template {
     pub occasion: Occasion,
-    pub way: Way,
+    pub way: Method,
     /// The subject template. Empty for an SMS or a call.
     pub subject: String,
     pub text: String,
 }
 
-impl Quiet {
+impl QuietHours {
     /// Returns the earliest time from `at_ms` on at which a notice may be sent.
     pub fn over_ms(self, at_ms: i64, offset_minutes: i32) -> i64 {
         let [from, until] = [self.from, self.until].map(|minute| next(minute, at_ms, offset_minutes));
@@ -115,7 +115,7 @@ struct TextsV1 {
 }
 
 /// Maps each invalid key of the file to what was expected.
-type Faults = BTreeMap<String, String>;
+type FieldErrors = BTreeMap<String, String>;
 
 impl Rules {
     /// Parses and validates a rules file. The refusal's details list every invalid key. It does not check
@@ -129,51 +129,52 @@ impl Rules {
             let before = error.span().and_then(|span| source.get(..span.start)).unwrap_or("");
             invalid(&format!("line {}", before.matches('\n').count() + 1), error.message().to_owned())
         })?;
-        let mut faults = Faults::new();
+        let mut errors = FieldErrors::new();
         if file.format != 1 {
-            faults.insert("format".into(), "1".into());
+            errors.insert("format".into(), "1".into());
         }
         let mut days = |key: &str, days: u8, bounds: RangeInclusive<u8>| {
             if !bounds.contains(&days) {
-                faults.insert(key.into(), format!("{} to {}", bounds.start(), bounds.end()));
+                errors.insert(key.into(), format!("{} to {}", bounds.start(), bounds.end()));
             }
             days
         };
         let try_days = days("try_days", file.try_days.unwrap_or(3), TRY_DAYS);
         let remind_days = days("remind_days", file.remind_days.unwrap_or(5), REMIND_DAYS);
         let calls = file.call.is_some();
-        let routes = [(Way::Mail, file.mail), (Way::Sms, file.sms), (Way::Call, file.call)].into_iter();
-        let routes = routes.filter_map(|(way, given)| Some((way, route(way, given?, &mut faults)))).collect();
-        let templates = file.on.into_iter().flat_map(|(name, texts)| templates(&name, texts, &mut faults));
-        let templates = templates.filter(|template| calls || template.way != Way::Call).collect();
-        if faults.is_empty() {
+        let routes =
+            [(Method::Mail, file.mail), (Method::Sms, file.sms), (Method::Call, file.call)].into_iter();
+        let routes = routes.filter_map(|(way, given)| Some((way, route(way, given?, &mut errors)))).collect();
+        let templates = file.on.into_iter().flat_map(|(name, texts)| templates(&name, texts, &mut errors));
+        let templates = templates.filter(|template| calls || template.way != Method::Call).collect();
+        if errors.is_empty() {
             Ok(Self { source: source.to_owned(), routes, templates, try_days, remind_days })
         } else {
-            Err(Refusal { details: faults, ..refuse(NOTICE_RULES_INVALID) })
+            Err(Refusal { details: errors, ..refuse(NOTICE_RULES_INVALID) })
         }
     }
 
     /// Returns the route and template for an occasion and method, or `None` if that combination is not
     /// enabled.
-    pub fn of(&self, occasion: Occasion, way: Way) -> Option<(&Route, &Template)> {
+    pub fn of(&self, occasion: Occasion, way: Method) -> Option<(&Route, &Template)> {
         let template = self.templates.iter().find(|one| one.occasion == occasion && one.way == way);
         self.routes.get(&way).zip(template)
     }
 
     /// Returns the lowest feature level at which these rules may be stored.
     pub fn level(&self) -> u32 {
-        if self.routes.contains_key(&Way::Call) { crate::level::STATE } else { crate::level::PAPERS }
+        if self.routes.contains_key(&Method::Call) { crate::level::STATE } else { crate::level::DOCUMENTS }
     }
 
     /// Returns the methods that have a route and at least one template.
-    pub fn ways(&self) -> impl Iterator<Item = Way> {
+    pub fn methods(&self) -> impl Iterator<Item = Method> {
         self.routes.keys().copied().filter(|way| self.templates.iter().any(|one| one.way == *way))
     }
 }
 
-fn route(way: Way, given: RouteV1, faults: &mut Faults) -> Route {
+fn route(way: Method, given: RouteV1, errors: &mut FieldErrors) -> Route {
     if !is_code(&given.channel) {
-        faults.insert(
+        errors.insert(
             format!("{}.channel", way.name()),
             "the code of a channel: a-z, 0-9, '.', '-', '_'".into(),
         );
@@ -181,12 +182,12 @@ fn route(way: Way, given: RouteV1, faults: &mut Faults) -> Route {
     let read = given.quiet.as_deref().map(quiet);
     if read == Some(None) {
         let expected = "hours such as \"21:00-09:00\", which leave at least one hour of the day";
-        faults.insert(format!("{}.quiet", way.name()), expected.into());
+        errors.insert(format!("{}.quiet", way.name()), expected.into());
     }
     Route { channel: given.channel, quiet: read.flatten() }
 }
 
-fn quiet(text: &str) -> Option<Quiet> {
+fn quiet(text: &str) -> Option<QuietHours> {
     let minute = |text: &str| {
         let (hour, minute) = text.trim().split_once([':', '.'])?;
         let (hour, minute): (u16, u16) = (hour.parse().ok()?, minute.parse().ok()?);
@@ -195,29 +196,29 @@ fn quiet(text: &str) -> Option<Quiet> {
     let (from, until) = text.split_once(['-', '–', '—'])?;
     let (from, until) = (minute(from)?, minute(until)?);
     let loud = (i64::from(from) - i64::from(until)).rem_euclid(DAY_MINUTES);
-    (loud >= LOUD_MINUTES_MIN).then_some(Quiet { from, until })
+    (loud >= LOUD_MINUTES_MIN).then_some(QuietHours { from, until })
 }
 
-fn templates(name: &str, texts: TextsV1, faults: &mut Faults) -> Vec<Template> {
+fn templates(name: &str, texts: TextsV1, errors: &mut FieldErrors) -> Vec<Template> {
     let Some(occasion) = Occasion::ALL.into_iter().find(|occasion| occasion.name() == name) else {
         let key = format!("on.{}", name.chars().take(40).collect::<String>());
-        faults.insert(key, format!("one of {}", Occasion::ALL.map(Occasion::name).join(", ")));
+        errors.insert(key, format!("one of {}", Occasion::ALL.map(Occasion::name).join(", ")));
         return Vec::new();
     };
     if texts.subject.is_some() != texts.mail.is_some() {
-        faults.insert(format!("on.{name}"), "subject and mail stand together".into());
+        errors.insert(format!("on.{name}"), "subject and mail stand together".into());
     }
-    let mut checked = |key: &str, text: Option<String>, most: usize| {
+    let mut checked = |key: &str, text: Option<String>, max: usize| {
         let text = text?.trim().to_owned();
-        if !(1..=most).contains(&text.chars().count()) {
-            faults.insert(format!("on.{name}.{key}"), format!("1 to {most} characters"));
+        if !(1..=max).contains(&text.chars().count()) {
+            errors.insert(format!("on.{name}.{key}"), format!("1 to {max} characters"));
         }
         Some(text)
     };
     let mail = checked("subject", texts.subject, SUBJECT_MAX).zip(checked("mail", texts.mail, MAIL_MAX));
-    let mail = mail.map(|(subject, text)| Template { occasion, way: Way::Mail, subject, text });
+    let mail = mail.map(|(subject, text)| Template { occasion, way: Method::Mail, subject, text });
     let sms = checked("sms", texts.sms, SMS_MAX);
-    let sms = sms.map(|text| Template { occasion, way: Way::Sms, subject: String::new(), text });
-    let call = Template { occasion, way: Way::Call, subject: String::new(), text: String::new() };
+    let sms = sms.map(|text| Template { occasion, way: Method::Sms, subject: String::new(), text });
+    let call = Template { occasion, way: Method::Call, subject: String::new(), text: String::new() };
     mail.into_iter().chain(sms).chain(texts.call.then_some(call)).collect()
 }

@@ -32,11 +32,11 @@ pub struct Entry {
     pub origin: Origin,
     /// The request that caused the decision, or `None` for a timer or message.
     pub request: Option<Request>,
-    pub footing: Footing,
-    pub deed: Deed,
+    pub footing: Precondition,
+    pub deed: OfflineAction,
     /// The messages to entities that the office does not have. Messages between its cases and its queue were
     /// delivered locally and have their own entries.
-    pub sends: Vec<(EntityRef, Far)>,
+    pub sends: Vec<(EntityRef, DeferredMessage)>,
     /// The timer changes as (name, due time), where `None` clears the timer.
     pub timers: Vec<(String, Option<i64>)>,
 }
@@ -58,7 +58,7 @@ pub struct Request {
 /// The precondition of an offline decision: a summary of the state it depended on that the cluster may have
 /// changed since. Each entity kind defines its contents.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Footing {
+pub struct Precondition {
     /// A digest of the state without timestamps, so a request executed on both sides leaves the same digest.
     pub digest: [u8; 16],
     /// The creation time of the numbered item that the command refers to, such as a document or print, or 0
@@ -72,7 +72,7 @@ pub struct Footing {
 
 /// A command together with its events and reply.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub struct Done<C, V, R> {
+pub struct Decided<C, V, R> {
     /// The command, or `None` for a timer or message.
     pub command: Option<C>,
     /// The resulting events, of which there is at least one.
@@ -82,21 +82,21 @@ pub struct Done<C, V, R> {
 
 /// An offline action, for one of the entity kinds that an office can decide offline.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum Deed {
-    Case(Done<case::Command, case::Event, case::Reply>),
-    Queue(Done<queue::Command, queue::Event, queue::Reply>),
-    Draft(Done<draft::Command, draft::Event, draft::Reply>),
-    Account(Done<account::Command, account::Event, account::Reply>),
+pub enum OfflineAction {
+    Case(Decided<case::Command, case::Event, case::Reply>),
+    Queue(Decided<queue::Command, queue::Event, queue::Reply>),
+    Draft(Decided<draft::Command, draft::Event, draft::Reply>),
+    Account(Decided<account::Command, account::Event, account::Reply>),
 }
 
-impl Deed {
+impl OfflineAction {
     /// Converts from the `Any…` unions. Returns `None` if the kind is not synced or any value belongs to
     /// another kind.
-    pub fn of(kind: Kind, done: Done<AnyCommand, AnyEvent, AnyReply>) -> Option<Self> {
+    pub fn of(kind: Kind, done: Decided<AnyCommand, AnyEvent, AnyReply>) -> Option<Self> {
         fn typed<E: Registered>(
-            done: Done<AnyCommand, AnyEvent, AnyReply>,
-        ) -> Option<Done<E::Command, E::Event, E::Reply>> {
-            Some(Done {
+            done: Decided<AnyCommand, AnyEvent, AnyReply>,
+        ) -> Option<Decided<E::Command, E::Event, E::Reply>> {
+            Some(Decided {
                 command: match &done.command {
                     Some(command) => Some(E::command_of(command)?.clone()),
                     None => None,
@@ -130,17 +130,17 @@ impl Deed {
 
 /// A message to a cluster entity that an offline office may defer until the link is back.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Far {
+pub enum DeferredMessage {
     ChannelRequest(Box<ChannelRequest>),
     RequestWithdrawn { id: String },
     ForgetBodies { numbers: Vec<u64> },
     FileHeld { office: String },
     FileReleased,
-    Register(register::Word),
+    Register(register::RegisterMessage),
     TransferReport(Box<transfer::Report>),
 }
 
-impl Far {
+impl DeferredMessage {
     /// Converts a message. Returns `None` if it is of a type that offices never send.
     pub fn of(message: Message) -> Option<Self> {
         Some(match message {
@@ -179,20 +179,20 @@ impl Entry {
         use case::Command::{Ask, AskKinds, AskSigned, SendSet};
         let mut entry = Self { sends: Vec::new(), ..self.clone() };
         match &mut entry.deed {
-            Deed::Case(done) => {
+            OfflineAction::Case(done) => {
                 done.command.take_if(|command| {
                     matches!(command, Ask { .. } | AskKinds(_) | AskSigned(_) | SendSet(_))
                 });
             }
-            Deed::Draft(done) => done.command = None,
-            Deed::Queue(_) | Deed::Account(_) => {}
+            OfflineAction::Draft(done) => done.command = None,
+            OfflineAction::Queue(_) | OfflineAction::Account(_) => {}
         }
         Arc::new(entry)
     }
 
     /// Returns the case number that the entry assigns, if any.
     pub fn number(&self) -> Option<CaseNumber> {
-        let Deed::Case(done) = &self.deed else { return None };
+        let OfflineAction::Case(done) = &self.deed else { return None };
         done.events
             .iter()
             .find_map(|event| if let case::Event::NumberGiven(number) = event { Some(*number) } else { None })
@@ -202,7 +202,7 @@ impl Entry {
     pub fn sends(&self) -> Vec<Send> {
         self.sends
             .iter()
-            .map(|(target, far)| Send { target: target.clone(), message: far.message() })
+            .map(|(target, deferred)| Send { target: target.clone(), message: deferred.message() })
             .collect()
     }
 
@@ -218,7 +218,7 @@ impl Entry {
 
 /// A synced journal entry, as passed to its entity for replay.
 #[derive(Debug, Clone, Copy)]
-pub struct Told<'a> {
+pub struct SyncedEntry<'a> {
     /// The code of the syncing office. An entity accepts entries only from its own office.
     pub office: &'a str,
     pub entry: &'a Entry,
@@ -230,19 +230,19 @@ pub struct Told<'a> {
 
 /// The result of replaying a journal entry on an entity.
 #[derive(Debug, Clone)]
-pub struct Retelling<E: Entity> {
+pub struct Replay<E: Entity> {
     /// The decision, which is committed with the entry's time and origin. Its reply is remembered under the
     /// entry's request.
     pub decision: Decision<E>,
     /// The command that holds the bodies which the events refer to (`Entity::kept`).
     pub command: Option<E::Command>,
     /// A warning, if a person must review the entry.
-    pub doubt: Option<Doubt>,
+    pub warning: Option<Warning>,
 }
 
 /// The reason a person must review a synced entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Why {
+pub enum ConflictKind {
     /// The service was ended or removed before the office accepted the case.
     ServiceEnded,
     /// The current catalogue or calendar gives a different deadline from the receipt.
@@ -267,8 +267,8 @@ pub enum Why {
 
 /// A warning about a synced entry: the cluster's side of a conflict.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Doubt {
-    pub why: Why,
+pub struct Warning {
+    pub why: ConflictKind,
     /// True if the office's action was applied in the cluster. Otherwise only the task retains it.
     pub stands: bool,
     /// The refusal that the cluster's rules gave, if any.
@@ -277,14 +277,14 @@ pub struct Doubt {
     pub there: BTreeMap<String, String>,
 }
 
-impl Doubt {
-    pub const fn new(why: Why, stands: bool) -> Self {
+impl Warning {
+    pub const fn new(why: ConflictKind, stands: bool) -> Self {
         Self { why, stands, refusal: None, there: BTreeMap::new() }
     }
 
     /// Returns the warning for an entry that was refused and not applied.
     pub fn refused(refusal: Refusal) -> Self {
-        Self { refusal: Some(refusal), ..Self::new(Why::Refused, false) }
+        Self { refusal: Some(refusal), ..Self::new(ConflictKind::Refused, false) }
     }
 
     #[must_use]
@@ -296,7 +296,8 @@ impl Doubt {
 
 /// A sync conflict: the office's journal entry and the cluster's warning about it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Finding {
+pub struct Conflict {
     pub entry: Arc<Entry>,
-    pub doubt: Doubt,
+    #[serde(rename = "doubt")]
+    pub warning: Warning,
 }

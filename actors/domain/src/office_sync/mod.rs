@@ -3,7 +3,7 @@
 //! installed for the office is a numbered generation.
 //!
 //! - `types`: commands, events and state. `entry`: journal entries. `replay`: helpers for replaying them.
-//! - `machines`: generations and fencing. `telling`: syncing the journal, ownership of the hall, case numbers
+//! - `servers`: generations and fencing. `telling`: syncing the journal, ownership of the hall, case numbers
 //!   and tasks.
 //!
 //! Invariants:
@@ -23,11 +23,12 @@ mod sync;
 mod types;
 
 pub use entry::{
-    Deed, Done, Doubt, ENTRY_BYTES_MAX, Entry, Far, Finding, Footing, Request, Retelling, Told, Why,
+    Conflict, ConflictKind, Decided, DeferredMessage, ENTRY_BYTES_MAX, Entry, OfflineAction, Precondition,
+    Replay, Request, SyncedEntry, Warning,
 };
 pub use sync::{ENTRIES_MAX, RESERVE, RESERVE_MAX, TASKS_OPEN_MAX, UNSETTLED_MAX};
 pub use types::{
-    Block, Command, Event, Keeping, Machine, Part, Pass, Reply, Root, Stage, Task, Telling, Verdict,
+    Block, Command, Event, HallOwner, Part, Pass, PassStatus, Reply, Root, Server, Stage, SyncBatch, Task,
 };
 
 use crate::{
@@ -35,8 +36,8 @@ use crate::{
     account::Holder,
     directory::{Directory, Role},
     entity::{
-        Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Refusal, Row, Send,
-        TimerChange,
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Refusal, Row,
+        Send, TimerChange,
     },
     level,
     message::Message,
@@ -45,7 +46,7 @@ use crate::{
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The longest an office may keep deciding without contact with the cluster.
-pub const ALONE_MAX_MS: i64 = 10 * DAY_MS;
+pub const OFFLINE_MAX_MS: i64 = 10 * DAY_MS;
 
 /// Returns true if an office's server has this account and may call on behalf of its holder. All boards
 /// qualify, because the directory does not tie boards to offices and they see no personal data.
@@ -66,18 +67,18 @@ pub fn has_account(directory: &Directory, office: &str, account: &str) -> bool {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Outpost {
+pub struct OfficeSync {
     /// The office code.
     id: Box<str>,
     root: Root,
-    machines: BTreeMap<u64, Arc<Machine>>,
+    servers: BTreeMap<u64, Arc<Server>>,
     tasks: BTreeMap<u64, Arc<Task>>,
 }
 
-impl Outpost {
+impl OfficeSync {
     /// The range `[from, to)` of the part names that hold office servers. Checking a pass needs no other
     /// parts.
-    pub const MACHINES: (&str, &str) = ("machine:", "machine;");
+    pub const SERVERS: (&str, &str) = ("machine:", "machine;");
 
     /// Returns the office code.
     pub fn office(&self) -> &str {
@@ -89,17 +90,17 @@ impl Outpost {
     }
 
     /// Returns the office's servers, ordered by generation.
-    pub fn machines(&self) -> impl DoubleEndedIterator<Item = &Machine> {
-        self.machines.values().map(Arc::as_ref)
+    pub fn servers(&self) -> impl DoubleEndedIterator<Item = &Server> {
+        self.servers.values().map(Arc::as_ref)
     }
 
-    pub fn machine(&self, generation: u64) -> Option<&Machine> {
-        self.machines.get(&generation).map(Arc::as_ref)
+    pub fn server(&self, generation: u64) -> Option<&Server> {
+        self.servers.get(&generation).map(Arc::as_ref)
     }
 
     /// Returns the server that may decide offline, if there is one.
-    pub fn in_charge(&self) -> Option<&Machine> {
-        self.machine(self.root.generation).filter(|machine| machine.stage == Stage::InCharge)
+    pub fn in_charge(&self) -> Option<&Server> {
+        self.server(self.root.generation).filter(|server| server.stage == Stage::InCharge)
     }
 
     /// Returns the open tasks, oldest first.
@@ -109,7 +110,7 @@ impl Outpost {
 
     fn work<'a>(&'a self, context: &'a Context<'a>) -> Work<'a> {
         Work {
-            outpost: self,
+            sync: self,
             context,
             root: self.root.clone(),
             events: Vec::new(),
@@ -121,7 +122,7 @@ impl Outpost {
 
 /// Builds one decision of the office sync state.
 struct Work<'a> {
-    outpost: &'a Outpost,
+    sync: &'a OfficeSync,
     context: &'a Context<'a>,
     root: Root,
     events: Vec<Event>,
@@ -130,14 +131,14 @@ struct Work<'a> {
 }
 
 impl Work<'_> {
-    fn put(&mut self, machine: Machine) {
-        if self.outpost.machine(machine.generation) != Some(&machine) {
-            self.events.push(Event::MachineChanged(Arc::new(machine)));
+    fn put(&mut self, server: Server) {
+        if self.sync.server(server.generation) != Some(&server) {
+            self.events.push(Event::MachineChanged(Arc::new(server)));
         }
     }
 
-    fn done(mut self, reply: Reply) -> Decision<Outpost> {
-        if self.root != self.outpost.root || !self.timers.is_empty() {
+    fn done(mut self, reply: Reply) -> Decision<OfficeSync> {
+        if self.root != self.sync.root || !self.timers.is_empty() {
             self.events.push(Event::Stands(Arc::new(self.root)));
         }
         Decision { events: self.events, reply, sends: self.sends, timers: self.timers }
@@ -148,7 +149,7 @@ fn part_name(kind: &str, number: u64) -> PartName {
     format!("{kind}:{number:020}")
 }
 
-impl Entity for Outpost {
+impl Entity for OfficeSync {
     const KIND: Kind = Kind::Outpost;
     type Command = Command;
     type Event = Event;
@@ -157,7 +158,7 @@ impl Entity for Outpost {
     type Part = Part;
 
     fn empty(id: &str) -> Self {
-        Self { id: id.into(), root: Root::default(), machines: BTreeMap::new(), tasks: BTreeMap::new() }
+        Self { id: id.into(), root: Root::default(), servers: BTreeMap::new(), tasks: BTreeMap::new() }
     }
 
     fn exists(&self) -> bool {
@@ -189,7 +190,7 @@ impl Entity for Outpost {
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let mut work = self.work(context);
-        work.hear(source, message)?;
+        work.take_message(source, message)?;
         Ok(work.done(Reply::None))
     }
 
@@ -202,9 +203,7 @@ impl Entity for Outpost {
     fn evolve(&mut self, event: &Event, _meta: &EventMeta) {
         match event {
             Event::TaskOpened(task) => drop(self.tasks.insert(task.number, Arc::clone(task))),
-            Event::MachineChanged(machine) => {
-                drop(self.machines.insert(machine.generation, Arc::clone(machine)))
-            }
+            Event::MachineChanged(server) => drop(self.servers.insert(server.generation, Arc::clone(server))),
             Event::TaskClosed { number, .. } => drop(self.tasks.remove(number)),
             Event::Stands(root) => self.root = Root::clone(root),
         }
@@ -214,7 +213,7 @@ impl Entity for Outpost {
         match event {
             Event::TaskOpened(task) => vec![part_name("task", task.number)],
             Event::TaskClosed { number, .. } => vec![part_name("task", *number)],
-            Event::MachineChanged(machine) => vec![part_name("machine", machine.generation)],
+            Event::MachineChanged(server) => vec![part_name("machine", server.generation)],
             Event::Stands(_) => Vec::new(),
         }
     }
@@ -230,30 +229,30 @@ impl Entity for Outpost {
     fn part(&self, name: &str) -> Option<Part> {
         match name.split_once(':')? {
             ("task", number) => self.tasks.get(&number.parse().ok()?).cloned().map(Part::Task),
-            ("machine", number) => self.machines.get(&number.parse().ok()?).cloned().map(Part::Machine),
+            ("machine", number) => self.servers.get(&number.parse().ok()?).cloned().map(Part::Machine),
             _ => None,
         }
     }
 
     fn load(id: &str, root: Root, parts: Vec<(PartName, Part)>) -> Self {
-        let mut outpost = Self { root, ..Self::empty(id) };
+        let mut sync = Self { root, ..Self::empty(id) };
         for (_, part) in parts {
             match part {
-                Part::Task(task) => drop(outpost.tasks.insert(task.number, task)),
-                Part::Machine(machine) => drop(outpost.machines.insert(machine.generation, machine)),
+                Part::Task(task) => drop(sync.tasks.insert(task.number, task)),
+                Part::Machine(server) => drop(sync.servers.insert(server.generation, server)),
             }
         }
-        outpost
+        sync
     }
 
     fn rows(&self, _part: Option<&str>) -> Vec<Row> {
         Vec::new()
     }
 
-    fn kept<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<Kept<'a>> {
+    fn body_writes<'a>(&self, input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {
         match input {
             Input::Command(Command::Claim { secret, .. }) if !events.is_empty() => {
-                vec![Kept { number: self.root.generation, body: Some(&secret.0) }]
+                vec![BodyWrite { number: self.root.generation, body: Some(&secret.0) }]
             }
             _ => Vec::new(),
         }

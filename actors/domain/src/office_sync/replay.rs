@@ -1,7 +1,7 @@
 //! Helpers shared by the entity kinds that replay offline journal entries: digests for preconditions, common
 //! results, and the limits within which synced events can be folded and stored.
 
-use super::{Doubt, Retelling};
+use super::{Replay, Warning};
 use crate::{
     entity::{Decision, Entity, Refusal},
     exchange::sha256,
@@ -10,16 +10,16 @@ use crate::{
 use serde::Serialize;
 
 /// The end of the year 9999. Adding terms to timestamps below this cannot overflow.
-const MOMENT_MAX_MS: i64 = 253_402_300_800_000;
+const TIMESTAMP_MAX_MS: i64 = 253_402_300_800_000;
 /// A commit's limit on the size of a part name. Its limits on row keys and on rows per part follow.
 const PART_NAME_BYTES_MAX: usize = 256;
 const ROW_KEY_BYTES_MAX: usize = 1_024;
 const ROWS_MAX: usize = 9;
 
-impl<E: Entity> Retelling<E> {
+impl<E: Entity> Replay<E> {
     /// Returns a result that applies the entry as this decision.
     pub fn of(decision: Decision<E>) -> Self {
-        Self { decision, command: None, doubt: None }
+        Self { decision, command: None, warning: None }
     }
 
     /// Returns a result that changes nothing, with the reply that the office gave.
@@ -30,8 +30,8 @@ impl<E: Entity> Retelling<E> {
 
     /// Adds a warning, unless the result already has one.
     #[must_use]
-    pub fn doubted(self, doubt: Option<Doubt>) -> Self {
-        Self { doubt: self.doubt.or(doubt), ..self }
+    pub fn with_warning(self, warning: Option<Warning>) -> Self {
+        Self { warning: self.warning.or(warning), ..self }
     }
 }
 
@@ -43,22 +43,22 @@ pub(crate) fn digest<const N: usize>(value: &impl Serialize) -> [u8; N] {
 }
 
 /// Refuses an entry from any office other than the entity's own.
-pub(crate) fn own_office(own: &str, told: &str) -> Result<(), Refusal> {
-    if own == told { Ok(()) } else { Err(refuse(OFFICE_FOREIGN).with("office", told)) }
+pub(crate) fn own_office(own: &str, syncing: &str) -> Result<(), Refusal> {
+    if own == syncing { Ok(()) } else { Err(refuse(OFFICE_FOREIGN).with("office", syncing)) }
 }
 
 /// Refuses an entry that a correct office server cannot produce. `what` names its invalid part.
-pub(crate) fn expect(sound: bool, what: &str) -> Result<(), Refusal> {
-    if sound { Ok(()) } else { Err(unsound(what)) }
+pub(crate) fn expect(valid: bool, what: &str) -> Result<(), Refusal> {
+    if valid { Ok(()) } else { Err(invalid_entry(what)) }
 }
 
-pub(crate) fn unsound(what: &str) -> Refusal {
+pub(crate) fn invalid_entry(what: &str) -> Refusal {
     refuse(FIELD_INVALID).with(what, "as an office decides it")
 }
 
 /// Returns true if the value is a plausible time in milliseconds since the Unix epoch.
-pub(crate) fn is_moment(at_ms: i64) -> bool {
-    (0..MOMENT_MAX_MS).contains(&at_ms)
+pub(crate) fn is_timestamp(at_ms: i64) -> bool {
+    (0..TIMESTAMP_MAX_MS).contains(&at_ms)
 }
 
 /// Returns true if the text can be used in a part name.

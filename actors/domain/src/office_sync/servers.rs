@@ -1,7 +1,7 @@
 //! Manages the generations of an office's server: inviting one, letting it join and attach, and fencing all
 //! others.
 
-use super::{Keeping, Machine, Outpost, Pass, RESERVE, RESERVE_MAX, Stage, Verdict, Work};
+use super::{HallOwner, OfficeSync, Pass, PassStatus, RESERVE, RESERVE_MAX, Server, Stage, Work};
 use crate::{
     entity::{Refusal, TimerChange},
     exchange::{BodyRef, Content, sha256},
@@ -25,7 +25,7 @@ const GENERATIONS_MAX: u64 = 1_000;
 /// The size of a server's disk secret, in bytes.
 const SECRET_BYTES: usize = 32;
 
-impl Machine {
+impl Server {
     /// Returns true if the cursor `told` refers to the journal of the process with this pass. Copies of an
     /// admitted server's disk may have diverged, and each syncs from its own position.
     pub fn follows(&self, pass: &Pass) -> bool {
@@ -34,28 +34,28 @@ impl Machine {
     }
 }
 
-impl Outpost {
+impl OfficeSync {
     /// Checks a server's pass and returns the access that it grants.
-    pub fn judge(&self, pass: &Pass) -> Verdict {
-        let proven = |machine: &&Machine| machine.proof == sha256(&pass.machine);
-        let Some(machine) = self.machine(pass.generation).filter(proven) else { return Verdict::Fenced };
-        match machine.stage {
-            Stage::GivenUp if mutants::is(Fault::HeedGivenUp) => Verdict::Admitted,
-            Stage::Invited | Stage::GivenUp => Verdict::Fenced,
+    pub fn check_pass(&self, pass: &Pass) -> PassStatus {
+        let proven = |server: &&Server| server.proof == sha256(&pass.machine);
+        let Some(server) = self.server(pass.generation).filter(proven) else { return PassStatus::Fenced };
+        match server.stage {
+            Stage::GivenUp if mutants::is_active(Fault::HeedGivenUp) => PassStatus::Admitted,
+            Stage::Invited | Stage::GivenUp => PassStatus::Fenced,
             // Accept any copy of the disk, because an administrator has examined it and wants its journal.
-            Stage::Admitted => Verdict::Admitted,
-            Stage::InCharge if pass.starts > machine.starts => Verdict::Unattached,
-            Stage::InCharge if (pass.starts, pass.start) == (machine.starts, machine.start) => {
-                Verdict::InCharge
+            Stage::Admitted => PassStatus::Admitted,
+            Stage::InCharge if pass.starts > server.starts => PassStatus::Unattached,
+            Stage::InCharge if (pass.starts, pass.start) == (server.starts, server.start) => {
+                PassStatus::InCharge
             }
-            Stage::InCharge => Verdict::Fenced,
+            Stage::InCharge => PassStatus::Fenced,
         }
     }
 }
 
 impl Work<'_> {
     pub(super) fn invite(&mut self, code: &[u8; 32], reserve: u32) -> Result<(), Refusal> {
-        let office = self.outpost.office();
+        let office = self.sync.office();
         if self.context.directory.office(office).is_none() {
             return Err(refuse(OFFICE_UNKNOWN).with("office", office));
         }
@@ -68,7 +68,7 @@ impl Work<'_> {
         self.fence();
         self.root.generation += 1;
         self.root.reserve = if reserve == 0 { RESERVE } else { reserve };
-        self.put(Machine {
+        self.put(Server {
             generation: self.root.generation,
             stage: Stage::Invited,
             since_ms: self.context.now_ms,
@@ -86,8 +86,8 @@ impl Work<'_> {
     }
 
     pub(super) fn give_up(&mut self) -> Result<(), Refusal> {
-        if !self.outpost.machines().any(|machine| machine.stage != Stage::GivenUp) {
-            return Err(refuse(OFFICE_MACHINE_UNKNOWN).with("office", self.outpost.office()));
+        if !self.sync.servers().any(|server| server.stage != Stage::GivenUp) {
+            return Err(refuse(OFFICE_MACHINE_UNKNOWN).with("office", self.sync.office()));
         }
         self.fence();
         Ok(())
@@ -95,25 +95,25 @@ impl Work<'_> {
 
     /// Abandons every generation, and returns the hall to the cluster.
     fn fence(&mut self) {
-        for machine in self.outpost.machines().filter(|machine| machine.stage != Stage::GivenUp) {
-            self.put(Machine { stage: Stage::GivenUp, since_ms: self.context.now_ms, ..machine.clone() });
+        for server in self.sync.servers().filter(|server| server.stage != Stage::GivenUp) {
+            self.put(Server { stage: Stage::GivenUp, since_ms: self.context.now_ms, ..server.clone() });
         }
         self.root.blocks.clear();
-        self.bring_back(self.root.keeping == Keeping::Office);
+        self.return_hall(self.root.keeping == HallOwner::Office);
     }
 
     pub(super) fn admit(&mut self, generation: u64) -> Result<(), Refusal> {
-        let joined = |machine: &&Machine| machine.stage == Stage::GivenUp && machine.secret.is_some();
-        let machine = self.outpost.machine(generation).filter(joined).ok_or_else(|| {
+        let joined = |server: &&Server| server.stage == Stage::GivenUp && server.secret.is_some();
+        let server = self.sync.server(generation).filter(joined).ok_or_else(|| {
             refuse(OFFICE_MACHINE_UNKNOWN)
                 .with("generation", generation.to_string())
                 .with("expected", "one that has joined and was given up")
         })?;
-        self.put(Machine {
+        self.put(Server {
             stage: Stage::Admitted,
             since_ms: self.context.now_ms,
             anew: true,
-            ..machine.clone()
+            ..server.clone()
         });
         self.end_admissions(Some(self.context.now_ms + ADMISSION_MS));
         Ok(())
@@ -123,10 +123,10 @@ impl Work<'_> {
     /// `new_end_ms`.
     pub(super) fn end_admissions(&mut self, new_end_ms: Option<i64>) {
         let (now_ms, mut ends) = (self.context.now_ms, Vec::from_iter(new_end_ms));
-        for machine in self.outpost.machines().filter(|machine| machine.stage == Stage::Admitted) {
-            match machine.since_ms + ADMISSION_MS {
+        for server in self.sync.servers().filter(|server| server.stage == Stage::Admitted) {
+            match server.since_ms + ADMISSION_MS {
                 end_ms if end_ms > now_ms => ends.push(end_ms),
-                _ => self.put(Machine { stage: Stage::GivenUp, since_ms: now_ms, ..machine.clone() }),
+                _ => self.put(Server { stage: Stage::GivenUp, since_ms: now_ms, ..server.clone() }),
             }
         }
         let timer = |due_ms| TimerChange::Set { name: ADMISSION_TIMER.to_owned(), due_ms };
@@ -135,52 +135,58 @@ impl Work<'_> {
 
     pub(super) fn claim(&mut self, code: &[u8; 32], pass: &Pass, secret: &Content) -> Result<(), Refusal> {
         let (now_ms, proof) = (self.context.now_ms, sha256(&pass.machine));
-        if self.outpost.in_charge().is_some_and(|machine| machine.proof == proof) {
+        if self.sync.in_charge().is_some_and(|server| server.proof == proof) {
             // This is a retry of a claim whose reply was lost.
             return Ok(());
         }
-        let invited = |machine: &&Machine| {
-            machine.stage == Stage::Invited
-                && machine.proof == *code
-                && now_ms < machine.since_ms + INVITATION_MS
+        let invited = |server: &&Server| {
+            server.stage == Stage::Invited
+                && server.proof == *code
+                && now_ms < server.since_ms + INVITATION_MS
         };
-        let machine = self.outpost.machine(self.root.generation).filter(invited);
-        let machine = machine.ok_or_else(|| refuse(OFFICE_INVITATION_WRONG))?;
+        let server = self.sync.server(self.root.generation).filter(invited);
+        let server = server.ok_or_else(|| refuse(OFFICE_INVITATION_WRONG))?;
         if secret.0.len() != SECRET_BYTES {
             return Err(refuse(FIELD_INVALID).with("secret", format!("{SECRET_BYTES} bytes")));
         }
-        self.put(Machine {
+        self.put(Server {
             stage: Stage::InCharge,
             since_ms: now_ms,
             proof,
             starts: pass.starts,
             start: pass.start,
-            secret: Some(BodyRef::of(self.context.this, machine.generation, secret)),
-            ..machine.clone()
+            secret: Some(BodyRef::of(self.context.this, server.generation, secret)),
+            ..server.clone()
         });
         self.want_numbers();
         Ok(())
     }
 
     pub(super) fn attach(&mut self, pass: &Pass, written: Option<u64>, knows: u32) -> Result<(), Refusal> {
-        let verdict = self.outpost.judge(pass);
-        let machine = self.outpost.machine(pass.generation).filter(|_| verdict != Verdict::Fenced);
-        let machine = machine.ok_or_else(|| refuse(OFFICE_MACHINE_FENCED))?;
-        if verdict == Verdict::Admitted {
+        let status = self.sync.check_pass(pass);
+        let server = self.sync.server(pass.generation).filter(|_| status != PassStatus::Fenced);
+        let server = server.ok_or_else(|| refuse(OFFICE_MACHINE_FENCED))?;
+        if status == PassStatus::Admitted {
             return Ok(());
         }
         // Ignore what this start has synced since: an attach request that timed out may arrive after the
         // syncs that followed it.
-        let told_before = if verdict == Verdict::Unattached { machine.told } else { machine.told_before };
-        if written.is_some_and(|written| written < told_before) {
+        let synced_before = if status == PassStatus::Unattached { server.told } else { server.told_before };
+        if written.is_some_and(|written| written < synced_before) {
             // The server runs from an old disk image and would reuse sequences and case numbers.
             self.fence();
             return Ok(());
         }
         // A joining process also attaches to get the secret. Only one that has unlocked its disk actually
         // runs the office.
-        let knows = if written.is_some() { knows } else { machine.knows };
-        self.put(Machine { starts: pass.starts, start: pass.start, knows, told_before, ..machine.clone() });
+        let knows = if written.is_some() { knows } else { server.knows };
+        self.put(Server {
+            starts: pass.starts,
+            start: pass.start,
+            knows,
+            told_before: synced_before,
+            ..server.clone()
+        });
         // After a restore, the cluster allocates its blocks again in another series. The earlier blocks
         // remain valid.
         self.want_numbers();

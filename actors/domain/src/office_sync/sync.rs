@@ -2,7 +2,8 @@
 //! office's case numbers, and the tasks for conflicts.
 
 use super::{
-    Block, Deed, Done, Doubt, Entry, Event, Finding, Keeping, Machine, Task, Telling, Verdict, Why, Work,
+    Block, Conflict, ConflictKind, Decided, Entry, Event, HallOwner, OfflineAction, PassStatus, Server,
+    SyncBatch, Task, Warning, Work,
 };
 use crate::{
     access, directory,
@@ -33,70 +34,71 @@ pub const RESERVE: u32 = 5_000;
 pub const RESERVE_MAX: u32 = 50_000;
 /// How long to wait for an entity that does not answer, e.g. a quarantined one. Its entries stay queued in
 /// order, so the office need not remain offline for them.
-const PATIENCE_MS: i64 = MINUTE_MS;
+const ANSWER_TIMEOUT_MS: i64 = MINUTE_MS;
 /// The clock error of an office server above which a task is opened.
 const CLOCK_SLACK_MS: i64 = 5 * MINUTE_MS;
 /// The maximum length of the note that closes a task, in characters.
 const NOTE_MAX: usize = 500;
-const PATIENCE_TIMER: &str = "patience";
+const ANSWER_TIMER: &str = "patience";
 
 impl Work<'_> {
     pub(super) fn lapse(&mut self, generation: u64, reunions: u64, since_ms: i64) {
-        let in_charge = self.outpost.in_charge().is_some_and(|machine| machine.generation == generation);
-        if in_charge && reunions == self.root.reunions && self.root.keeping == Keeping::Cluster {
-            self.leave_alone(since_ms.min(self.context.now_ms));
+        let in_charge = self.sync.in_charge().is_some_and(|server| server.generation == generation);
+        if in_charge && reunions == self.root.reunions && self.root.keeping == HallOwner::Cluster {
+            self.go_offline(since_ms.min(self.context.now_ms));
         }
     }
 
-    pub(super) fn take(&mut self, telling: &Telling) -> Result<(), Refusal> {
-        let verdict = self.outpost.judge(&telling.pass);
-        let let_in = matches!(verdict, Verdict::InCharge | Verdict::Admitted);
-        let machine = self.outpost.machine(telling.pass.generation).filter(|_| let_in);
-        let mut machine = machine.ok_or_else(|| refuse(OFFICE_MACHINE_FENCED))?.clone();
+    pub(super) fn take(&mut self, batch: &SyncBatch) -> Result<(), Refusal> {
+        let status = self.sync.check_pass(&batch.pass);
+        let let_in = matches!(status, PassStatus::InCharge | PassStatus::Admitted);
+        let server = self.sync.server(batch.pass.generation).filter(|_| let_in);
+        let mut server = server.ok_or_else(|| refuse(OFFICE_MACHINE_FENCED))?.clone();
         let follows = |pair: &[Arc<Entry>]| pair[0].sequence.checked_add(1) == Some(pair[1].sequence);
-        if telling.entries.len() > ENTRIES_MAX || !telling.entries.windows(2).all(follows) {
+        if batch.entries.len() > ENTRIES_MAX || !batch.entries.windows(2).all(follows) {
             return Err(refuse(FIELD_INVALID).with("entries", format!("at most {ENTRIES_MAX}, without gaps")));
         }
-        if let Some(first) = telling.entries.first().filter(|_| !machine.follows(&telling.pass)) {
+        if let Some(first) = batch.entries.first().filter(|_| !server.follows(&batch.pass)) {
             // The server may never have learned that its last batch arrived.
-            let taken = |entry: &Arc<Entry>| (entry.sequence, entry.at_ms) == (machine.told, machine.told_ms);
-            if !telling.entries.iter().any(taken) {
+            let taken = |entry: &Arc<Entry>| (entry.sequence, entry.at_ms) == (server.told, server.told_ms);
+            if !batch.entries.iter().any(taken) {
                 // Otherwise the cursor and its time belong to another copy of the disk, so reset both.
-                (machine.told, machine.told_ms) =
-                    (first.sequence.saturating_sub(1), machine.told_ms.min(first.at_ms));
+                (server.told, server.told_ms) =
+                    (first.sequence.saturating_sub(1), server.told_ms.min(first.at_ms));
             }
-            (machine.anew, machine.starts, machine.start) = (false, telling.pass.starts, telling.pass.start);
+            (server.anew, server.starts, server.start) = (false, batch.pass.starts, batch.pass.start);
         }
-        if let Some(first) = telling.entries.first().filter(|_| mutants::is(Fault::IgnoreCursor)) {
-            machine.told = machine.told.min(first.sequence.saturating_sub(1));
+        if let Some(first) = batch.entries.first().filter(|_| mutants::is_active(Fault::IgnoreCursor)) {
+            server.told = server.told.min(first.sequence.saturating_sub(1));
         }
-        let new: Vec<_> = telling.entries.iter().filter(|entry| entry.sequence > machine.told).collect();
+        let new: Vec<_> = batch.entries.iter().filter(|entry| entry.sequence > server.told).collect();
         if let Some(first) = new.first() {
-            let gap = first.sequence - 1 != machine.told;
+            let gap = first.sequence - 1 != server.told;
             let crowded = self.root.unsettled as usize + new.len() > UNSETTLED_MAX as usize;
-            if (gap && !telling.oldest) || crowded || self.root.tasks_open >= TASKS_OPEN_MAX {
-                return Err(refuse(OFFICE_TELLING_WAITS).with("told", machine.told.to_string()));
+            if (gap && !batch.oldest) || crowded || self.root.tasks_open >= TASKS_OPEN_MAX {
+                return Err(refuse(OFFICE_TELLING_WAITS).with("told", server.told.to_string()));
             }
             if gap {
-                let doubt = Doubt::new(Why::EntriesMissing, true).with("told", machine.told.to_string());
-                self.open_task(first.without_bodies(), doubt);
+                let warning =
+                    Warning::new(ConflictKind::EntriesMissing, true).with("told", server.told.to_string());
+                self.open_task(first.without_bodies(), warning);
             }
-            if verdict == Verdict::InCharge {
-                self.leave_alone(first.at_ms.min(self.context.now_ms));
+            if status == PassStatus::InCharge {
+                self.go_offline(first.at_ms.min(self.context.now_ms));
             }
         }
-        let mut clock_named = false;
+        let mut clock_reported = false;
         for entry in new {
-            let entry = self.in_time(entry, &machine, &mut clock_named);
-            (machine.told, machine.told_ms) = (entry.sequence, machine.told_ms.max(entry.at_ms));
-            self.pass_on(entry, verdict);
+            let entry = self.clamp_time(entry, &server, &mut clock_reported);
+            (server.told, server.told_ms) = (entry.sequence, server.told_ms.max(entry.at_ms));
+            self.forward(entry, status);
         }
-        self.put(machine);
-        if verdict == Verdict::InCharge {
-            self.root.blocks.retain(|block| (block.series, block.to) > telling.numbers_below);
+        self.put(server);
+        if status == PassStatus::InCharge {
+            self.root.blocks.retain(|block| (block.series, block.to) > batch.numbers_below);
             self.want_numbers();
-            if telling.last && self.root.keeping == Keeping::Office {
-                self.root.keeping = Keeping::Settling;
+            if batch.last && self.root.keeping == HallOwner::Office {
+                self.root.keeping = HallOwner::Settling;
                 self.settle();
             }
         }
@@ -105,36 +107,36 @@ impl Work<'_> {
 
     /// Clamps an entry's time so that it is not ahead of the cluster's, nor more than the clock slack before
     /// the previous entry's. A large correction opens a task, once per batch.
-    fn in_time(&mut self, entry: &Arc<Entry>, machine: &Machine, named: &mut bool) -> Arc<Entry> {
+    fn clamp_time(&mut self, entry: &Arc<Entry>, server: &Server, named: &mut bool) -> Arc<Entry> {
         let now_ms = self.context.now_ms;
-        let at_ms = entry.at_ms.max(machine.told_ms.saturating_sub(CLOCK_SLACK_MS)).min(now_ms);
+        let at_ms = entry.at_ms.max(server.told_ms.saturating_sub(CLOCK_SLACK_MS)).min(now_ms);
         if at_ms == entry.at_ms {
             return Arc::clone(entry);
         }
         if at_ms.abs_diff(entry.at_ms) > CLOCK_SLACK_MS.unsigned_abs() && !std::mem::replace(named, true) {
             self.open_task(
                 entry.without_bodies(),
-                Doubt::new(Why::ClockWrong, true).with("at_ms", at_ms.to_string()),
+                Warning::new(ConflictKind::ClockWrong, true).with("at_ms", at_ms.to_string()),
             );
         }
         Arc::new(Entry { at_ms, ..Entry::clone(entry) })
     }
 
-    fn pass_on(&mut self, mut entry: Arc<Entry>, verdict: Verdict) {
-        if verdict == Verdict::Admitted {
+    fn forward(&mut self, mut entry: Arc<Entry>, status: PassStatus) {
+        if status == PassStatus::Admitted {
             let late = Arc::make_mut(&mut entry);
             // The hall and sessions have had another owner since. Only cases and bookings still matter,
             // because visitors hold receipts for them.
             match &mut late.deed {
-                Deed::Case(_) => {}
-                Deed::Queue(Done {
+                OfflineAction::Case(_) => {}
+                OfflineAction::Queue(Decided {
                     command: Some(queue::Command::Book { .. } | queue::Command::CancelBooking { .. }),
                     events,
                     ..
                 }) => {
                     events.retain(|event| matches!(event, queue::Event::BookingChanged(_)));
                 }
-                Deed::Queue(_) | Deed::Draft(_) | Deed::Account(_) => return,
+                OfflineAction::Queue(_) | OfflineAction::Draft(_) | OfflineAction::Account(_) => return,
             }
             if let Some(request) = &mut late.request {
                 // Another copy of the disk may have synced this request at any time.
@@ -143,20 +145,20 @@ impl Work<'_> {
         }
         let plain = |byte: u8| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte);
         if entry.entity.is_empty() || entry.entity.len() > 88 || !entry.entity.bytes().all(plain) {
-            return self.open_task(entry, Doubt::refused(access::denied(self.context)));
+            return self.open_task(entry, Warning::refused(access::denied(self.context)));
         }
         if self.root.unsettled == 0 {
-            self.stir();
+            self.start_timeout();
         }
         self.root.unsettled += 1;
-        self.sends.push(Send { target: entry.target(), message: Message::Told(entry) });
+        self.sends.push(Send { target: entry.target(), message: Message::Synced(entry) });
     }
 
-    fn leave_alone(&mut self, since_ms: i64) {
-        if matches!(self.root.keeping, Keeping::Cluster | Keeping::Returning) {
-            self.tell_queue(Message::Alone(true));
+    fn go_offline(&mut self, since_ms: i64) {
+        if matches!(self.root.keeping, HallOwner::Cluster | HallOwner::Returning) {
+            self.send_to_queue(Message::Offline(true));
         }
-        self.root.keeping = Keeping::Office;
+        self.root.keeping = HallOwner::Office;
         if self.root.alone_ms == 0 {
             self.root.alone_ms = since_ms;
         }
@@ -164,39 +166,39 @@ impl Work<'_> {
 
     /// Returns the hall to the cluster, which takes effect once the queue acknowledges. `lost` means that the
     /// office's activity was not fully synced.
-    pub(super) fn bring_back(&mut self, lost: bool) {
-        if matches!(self.root.keeping, Keeping::Office | Keeping::Settling) {
-            self.root.keeping = Keeping::Returning;
-            self.tell_queue(if lost { Message::HallLost } else { Message::Alone(false) });
-            self.stir();
+    pub(super) fn return_hall(&mut self, lost: bool) {
+        if matches!(self.root.keeping, HallOwner::Office | HallOwner::Settling) {
+            self.root.keeping = HallOwner::Returning;
+            self.send_to_queue(if lost { Message::HallLost } else { Message::Offline(false) });
+            self.start_timeout();
         }
     }
 
     fn settle(&mut self) {
-        if self.root.keeping == Keeping::Settling
-            && (self.root.unsettled == 0 || mutants::is(Fault::ReuniteUnsettled))
+        if self.root.keeping == HallOwner::Settling
+            && (self.root.unsettled == 0 || mutants::is_active(Fault::ReuniteUnsettled))
         {
-            self.bring_back(false);
+            self.return_hall(false);
         }
     }
 
     fn reunite(&mut self) {
-        if self.root.keeping == Keeping::Returning {
-            (self.root.keeping, self.root.alone_ms) = (Keeping::Cluster, 0);
+        if self.root.keeping == HallOwner::Returning {
+            (self.root.keeping, self.root.alone_ms) = (HallOwner::Cluster, 0);
             self.root.reunions += 1;
         }
     }
 
-    fn tell_queue(&mut self, message: Message) {
-        let target = EntityRef { kind: Kind::Queue, id: self.outpost.office().to_owned() };
+    fn send_to_queue(&mut self, message: Message) {
+        let target = EntityRef { kind: Kind::Queue, id: self.sync.office().to_owned() };
         self.sends.push(Send { target, message });
     }
 
     /// Starts the timeout for an awaited answer.
-    fn stir(&mut self) {
+    fn start_timeout(&mut self) {
         self.root.stirred_ms = self.context.now_ms;
-        let due_ms = self.context.now_ms + PATIENCE_MS;
-        self.timers.push(TimerChange::Set { name: PATIENCE_TIMER.to_owned(), due_ms });
+        let due_ms = self.context.now_ms + ANSWER_TIMEOUT_MS;
+        self.timers.push(TimerChange::Set { name: ANSWER_TIMER.to_owned(), due_ms });
     }
 
     pub(super) fn wake(&mut self, timer: &str) -> Result<(), Refusal> {
@@ -204,15 +206,15 @@ impl Work<'_> {
             self.end_admissions(None);
             return Ok(());
         }
-        if timer != PATIENCE_TIMER {
+        if timer != ANSWER_TIMER {
             return Err(refuse(TIMER_UNKNOWN).with("timer", timer));
         }
-        if self.root.unsettled == 0 && self.root.keeping != Keeping::Returning {
+        if self.root.unsettled == 0 && self.root.keeping != HallOwner::Returning {
             return Ok(());
         }
-        let due_ms = self.root.stirred_ms + PATIENCE_MS;
+        let due_ms = self.root.stirred_ms + ANSWER_TIMEOUT_MS;
         if self.context.now_ms < due_ms {
-            self.timers.push(TimerChange::Set { name: PATIENCE_TIMER.to_owned(), due_ms });
+            self.timers.push(TimerChange::Set { name: ANSWER_TIMER.to_owned(), due_ms });
             return Ok(());
         }
         self.root.unsettled = 0;
@@ -231,26 +233,26 @@ impl Work<'_> {
         }
     }
 
-    pub(super) fn hear(&mut self, source: &EntityRef, message: &Message) -> Result<(), Refusal> {
+    pub(super) fn take_message(&mut self, source: &EntityRef, message: &Message) -> Result<(), Refusal> {
         match message {
-            Message::Retold(finding) => self.settled(finding.clone()),
+            Message::Replayed(conflict) => self.settled(conflict.clone()),
             // This may acknowledge an earlier message rather than the latest, but the queue processes them in
             // order.
-            Message::AloneNoted(false) => self.reunite(),
-            Message::AloneNoted(true) => {}
+            Message::OfflineNoted(false) => self.reunite(),
+            Message::OfflineNoted(true) => {}
             Message::BlockGiven { series, from, to } => {
                 self.root.asked = false;
-                if self.outpost.in_charge().is_some() {
+                if self.sync.in_charge().is_some() {
                     self.root.blocks.push(Block { series: *series, from: *from, to: *to });
                     self.want_numbers();
                 }
             }
             Message::Refused { reason, of } => match of.as_ref() {
-                Message::Told(entry) => {
-                    let doubt = Doubt::new(Why::Refused, false).with("reason", reason.as_str());
-                    self.settled(Some(Arc::new(Finding { entry: Arc::clone(entry), doubt })));
+                Message::Synced(entry) => {
+                    let warning = Warning::new(ConflictKind::Refused, false).with("reason", reason.as_str());
+                    self.settled(Some(Arc::new(Conflict { entry: Arc::clone(entry), warning })));
                 }
-                Message::Alone(false) | Message::HallLost => self.reunite(),
+                Message::Offline(false) | Message::HallLost => self.reunite(),
                 Message::BlockWanted => self.root.asked = false,
                 _ => {}
             },
@@ -263,34 +265,36 @@ impl Work<'_> {
         Ok(())
     }
 
-    fn settled(&mut self, finding: Option<Arc<Finding>>) {
+    fn settled(&mut self, conflict: Option<Arc<Conflict>>) {
         self.root.unsettled = self.root.unsettled.saturating_sub(1);
         self.root.stirred_ms = self.context.now_ms;
-        if let Some(finding) = finding.filter(|finding| !self.is_said(finding)) {
-            self.open_task(Arc::clone(&finding.entry), finding.doubt.clone());
+        if let Some(conflict) = conflict.filter(|conflict| !self.is_reported(conflict)) {
+            self.open_task(Arc::clone(&conflict.entry), conflict.warning.clone());
         }
         self.settle();
     }
 
     /// Returns true if an open task already reports the same conflict for the same case. An entry that was
     /// not applied is never a duplicate, because only its own task retains it.
-    fn is_said(&self, new: &Finding) -> bool {
-        let of_case = |finding: &Finding| finding.doubt.stands && matches!(finding.entry.deed, Deed::Case(_));
+    fn is_reported(&self, new: &Conflict) -> bool {
+        let of_case = |conflict: &Conflict| {
+            conflict.warning.stands && matches!(conflict.entry.deed, OfflineAction::Case(_))
+        };
         let same =
-            |open: &Finding| (open.doubt.why, &open.entry.entity) == (new.doubt.why, &new.entry.entity);
-        of_case(new) && self.outpost.tasks().any(|task| of_case(&task.finding) && same(&task.finding))
+            |open: &Conflict| (open.warning.why, &open.entry.entity) == (new.warning.why, &new.entry.entity);
+        of_case(new) && self.sync.tasks().any(|task| of_case(&task.finding) && same(&task.finding))
     }
 
-    fn open_task(&mut self, entry: Arc<Entry>, doubt: Doubt) {
+    fn open_task(&mut self, entry: Arc<Entry>, warning: Warning) {
         self.root.last_task += 1;
         self.root.tasks_open += 1;
-        let finding = Arc::new(Finding { entry, doubt });
-        let task = Task { number: self.root.last_task, found_ms: self.context.now_ms, finding };
+        let conflict = Arc::new(Conflict { entry, warning });
+        let task = Task { number: self.root.last_task, found_ms: self.context.now_ms, finding: conflict };
         self.events.push(Event::TaskOpened(Arc::new(task)));
     }
 
     pub(super) fn close_task(&mut self, number: u64, note: &str) -> Result<(), Refusal> {
-        if !self.outpost.tasks.contains_key(&number) {
+        if !self.sync.tasks.contains_key(&number) {
             return Err(refuse(OFFICE_TASK_UNKNOWN).with("task", number.to_string()));
         }
         if note.trim().is_empty() {

@@ -1,8 +1,8 @@
 //! The commands, events and state of the office sync entity.
 
-use super::{Entry, Finding};
+use super::{Conflict, Entry};
 use crate::{
-    command::{Callers, KEEPERS, NODE, OPERATOR, completes, rows},
+    command::{ADMINS, Callers, NODE, OPERATOR, completes, rows},
     exchange::{BodyRef, Content},
     level,
 };
@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 /// The certificate kind of office servers. The certificate's id is the office code.
 const OFFICE: Callers = &["office"];
-const LINE: &[&str] = &["/okno.v1.OfficeLineService/ExchangeWithOffice"];
+const LINK: &[&str] = &["/okno.v1.OfficeLineService/ExchangeWithOffice"];
 
 /// The credential with which a running process proves that it is the office's server.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +35,7 @@ impl fmt::Debug for Pass {
 
 /// The result of checking an office server's pass.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Verdict {
+pub enum PassStatus {
     /// The server is the office's current one.
     InCharge,
     /// The server was abandoned, but is admitted to sync its journal. It may decide nothing.
@@ -47,7 +47,7 @@ pub enum Verdict {
 
 /// A batch of entries from an office's journal, sent for syncing.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Telling {
+pub struct SyncBatch {
     pub pass: Pass,
     /// The entries, in order and without gaps. Those already synced are skipped.
     pub entries: Vec<Arc<Entry>>,
@@ -97,7 +97,7 @@ pub enum Command {
         /// The time of the last contact with the server.
         since_ms: i64,
     },
-    Tell(Box<Telling>),
+    Tell(Box<SyncBatch>),
     /// A person marks a task as resolved.
     CloseTask {
         number: u64,
@@ -108,10 +108,10 @@ pub enum Command {
 // These all count as completion: what an office has accepted is synced even when disks are full or power
 // fails.
 rows! { Command {
-    Self::Invite { .. } => completes(&["/okno.v1.OfficeService/InviteMachine"], KEEPERS).since(level::OFFICES),
-    Self::GiveUp => completes(&["/okno.v1.OfficeService/GiveUpMachine"], KEEPERS).since(level::OFFICES),
-    Self::Admit { .. } => completes(&["/okno.v1.OfficeService/AdmitMachine"], KEEPERS).since(level::OFFICES),
-    Self::Claim { .. } | Self::Attach { .. } | Self::Tell(_) => completes(LINE, OFFICE).since(level::OFFICES),
+    Self::Invite { .. } => completes(&["/okno.v1.OfficeService/InviteMachine"], ADMINS).since(level::OFFICES),
+    Self::GiveUp => completes(&["/okno.v1.OfficeService/GiveUpMachine"], ADMINS).since(level::OFFICES),
+    Self::Admit { .. } => completes(&["/okno.v1.OfficeService/AdmitMachine"], ADMINS).since(level::OFFICES),
+    Self::Claim { .. } | Self::Attach { .. } | Self::Tell(_) => completes(LINK, OFFICE).since(level::OFFICES),
     Self::Lapse { .. } => completes(&[], NODE).since(level::OFFICES),
     Self::CloseTask { .. } => completes(&["/okno.v1.OfficeService/CloseOfficeTask"], OPERATOR).since(level::OFFICES),
 } }
@@ -127,7 +127,7 @@ pub enum Stage {
 
 /// One generation of an office's server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Machine {
+pub struct Server {
     pub generation: u64,
     pub stage: Stage,
     /// When the server entered its current stage.
@@ -162,7 +162,7 @@ pub struct Block {
 
 /// The owner of an office's hall, i.e. the side that runs its queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub enum Keeping {
+pub enum HallOwner {
     #[default]
     Cluster,
     /// The office's server runs the queue offline.
@@ -177,7 +177,7 @@ pub enum Keeping {
 pub struct Root {
     /// The latest server generation, or 0 if the office never had a server.
     pub generation: u64,
-    pub keeping: Keeping,
+    pub keeping: HallOwner,
     /// When the office went offline, or 0 if it is online.
     pub alone_ms: i64,
     /// The number of times the hall has returned to the cluster.
@@ -203,7 +203,7 @@ pub struct Task {
     /// The task's number within the office, from 1.
     pub number: u64,
     pub found_ms: i64,
-    pub finding: Arc<Finding>,
+    pub finding: Arc<Conflict>,
 }
 
 /// An event of the office sync entity. `TaskOpened` and `Part::Task` have the same variant index, so a commit
@@ -211,7 +211,7 @@ pub struct Task {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Event {
     TaskOpened(Arc<Task>),
-    MachineChanged(Arc<Machine>),
+    MachineChanged(Arc<Server>),
     TaskClosed {
         number: u64,
         note: String,
@@ -224,7 +224,7 @@ pub enum Event {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Part {
     Task(Arc<Task>),
-    Machine(Arc<Machine>),
+    Machine(Arc<Server>),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

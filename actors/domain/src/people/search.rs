@@ -91,12 +91,12 @@ fn of_organisation(name: &str) -> impl Iterator<Item = NameKey> {
 /// A name search query: a prefix of the last name, optionally followed by prefixes of the first and middle
 /// names.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct TypedName {
+pub struct NameQuery {
     /// The normalised words, none of which is empty.
     words: Vec<String>,
 }
 
-impl TypedName {
+impl NameQuery {
     /// Parses a query. Returns `None` if it has no letter or digit.
     pub fn parse(text: &str) -> Option<Self> {
         let words = text.split_whitespace().map(name_key).filter(|word| !word.is_empty());
@@ -145,7 +145,7 @@ mod tests {
     fn a_name_is_found_by_the_beginnings_of_its_parts() {
         let finds = |typed: &str, name: &PersonName| {
             let key = of_person(name);
-            let typed = TypedName::parse(typed).expect("letters");
+            let typed = NameQuery::parse(typed).expect("letters");
             let found = typed.finds([&key[0], &key[1], &key[2]]);
             assert!(
                 !found || key[0].starts_with(typed.first()),
@@ -169,7 +169,7 @@ mod tests {
             assert!(finds(typed, &double), "{typed}");
         }
         assert!(finds("ким оглы", &name("Ким", "", "Оглы")), "without a first name");
-        assert_eq!(TypedName::parse(" -« "), None);
+        assert_eq!(NameQuery::parse(" -« "), None);
     }
 
     #[test]

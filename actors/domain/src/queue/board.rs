@@ -90,7 +90,7 @@ impl BoardEntry {
     }
 
     /// Returns the entry's sort key on the board. Entries beyond the tail come first, ordered by time.
-    pub fn place(&self) -> (u64, i64, &TicketRef) {
+    pub fn sort_key(&self) -> (u64, i64, &TicketRef) {
         (self.sequence, self.at_ms, &self.ticket)
     }
 
@@ -102,7 +102,7 @@ impl BoardEntry {
 
 /// The board's changes after a given sequence number.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum BoardNews {
+pub enum BoardUpdate {
     /// All later entries, oldest first. Empty if there is nothing new.
     Entries(Vec<Arc<BoardEntry>>),
     /// The sequence is too old or not from this queue. The reader must reload [`Queue::board`] and continue
@@ -132,7 +132,7 @@ impl Queue {
                 Some(last.unwrap_or_else(|| Arc::new(beyond)))
             })
             .collect();
-        shown.sort_by(|one, other| one.place().cmp(&other.place()));
+        shown.sort_by(|one, other| one.sort_key().cmp(&other.sort_key()));
         (self.board_sequence(), shown)
     }
 
@@ -144,13 +144,13 @@ impl Queue {
     }
 
     /// Returns the board's changes after `sequence`.
-    pub fn board_since(&self, sequence: u64) -> BoardNews {
+    pub fn board_since(&self, sequence: u64) -> BoardUpdate {
         let last = self.board_sequence();
         let oldest = self.board_tail().next().map_or(1, |entry| entry.sequence);
         if sequence > last || sequence + 1 < oldest {
-            return BoardNews::StartAnew;
+            return BoardUpdate::StartAnew;
         }
-        BoardNews::Entries(self.board.range(sequence + 1..).map(|(_, entry)| Arc::clone(entry)).collect())
+        BoardUpdate::Entries(self.board.range(sequence + 1..).map(|(_, entry)| Arc::clone(entry)).collect())
     }
 
     pub(super) fn put_on_board(&mut self, entry: Arc<BoardEntry>) {

@@ -8,12 +8,12 @@
 
 use super::{
     Due, Event, Hindrance, Purpose, Queue, Reply, TicketRef,
-    builder::{At, Draft},
+    builder::{Builder, QueueContext},
     day, restored,
     tickets::Visitor,
 };
 use crate::{
-    directory::Opening,
+    directory::OpeningHours,
     entity::{Decision, Principal, Refusal},
     refusal::{
         BOOKING_EARLY, BOOKING_LATE, BOOKING_OFF, BOOKING_STATE, BOOKING_UNKNOWN, BOOKINGS_LIMIT,
@@ -154,7 +154,7 @@ impl Queue {
         category: &str,
         slot_ms: i64,
         reference: &str,
-        at: &At<'_>,
+        at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let settings = &at.settings.booking;
         if !settings.enabled {
@@ -191,7 +191,7 @@ impl Queue {
             draft.events.push(Event::Cleared { parts: vec![oldest.part_name()] });
         }
         draft.events.push(Event::BookingChanged(Arc::clone(&booking)));
-        self.keep_sweep(&mut draft);
+        self.ensure_sweep(&mut draft);
         Ok(draft.done(Reply::Booking(booking)))
     }
 
@@ -205,7 +205,7 @@ impl Queue {
 
     /// Checks that the service has a slot at this time within the booking horizon, and returns its local
     /// date.
-    fn slot(&self, service: &str, slot_ms: i64, at: &At<'_>) -> Result<Date, Refusal> {
+    fn slot(&self, service: &str, slot_ms: i64, at: &QueueContext<'_>) -> Result<Date, Refusal> {
         if slot_ms <= at.now_ms {
             return Err(refuse(SLOT_PAST).with("slot_ms", slot_ms.to_string()));
         }
@@ -218,7 +218,7 @@ impl Queue {
         if self.ends.contains_key(&day) {
             return Err(closed());
         }
-        let Opening::Hours { opens_ms, closes_ms } = at.timetable.opening(day) else {
+        let OpeningHours::Hours { opens_ms, closes_ms } = at.timetable.opening(day) else {
             return Err(closed());
         };
         let step = at.settings.step_minutes(service);
@@ -236,7 +236,7 @@ impl Queue {
     pub fn free_slots(&self, service: &str, day: Date, context: &crate::entity::Context<'_>) -> Vec<i64> {
         let Ok(at) = self.at(context) else { return Vec::new() };
         let settings = at.settings;
-        let Opening::Hours { opens_ms, closes_ms } = at.timetable.opening(day) else {
+        let OpeningHours::Hours { opens_ms, closes_ms } = at.timetable.opening(day) else {
             return Vec::new();
         };
         let step_ms = i64::from(settings.step_minutes(service)) * MINUTE_MS;
@@ -249,19 +249,23 @@ impl Queue {
     }
 
     /// Returns a six-digit code that no other booking of the day has. It is derived from the request id.
-    pub(super) fn free_name(&self, day: Date, at: &At<'_>) -> Result<BookingRef, Refusal> {
+    pub(super) fn free_name(&self, day: Date, at: &QueueContext<'_>) -> Result<BookingRef, Refusal> {
         (0..CODES_TRIED_MAX)
             .map(|n| {
                 let [a, b, c, d, ..] = *at.context.fresh_id(n).as_bytes();
                 let code =
-                    restored::code(u32::from_be_bytes([a, b, c, d]), CODES, self.is_alone(), at.context);
+                    restored::code(u32::from_be_bytes([a, b, c, d]), CODES, self.is_offline(), at.context);
                 BookingRef { day, code: format!("{code:06}") }
             })
             .find(|name| !self.bookings.contains_key(name))
             .ok_or_else(|| refuse(BOOKINGS_LIMIT).with("day", day.to_string()))
     }
 
-    pub(super) fn cancel_booking(&self, name: &BookingRef, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn cancel_booking(
+        &self,
+        name: &BookingRef,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let booking = self.known_booking(name)?;
         if booking.state != BookingState::Booked {
             return Err(wrong_state(booking));
@@ -278,7 +282,11 @@ impl Queue {
         Ok(draft.done(Reply::Booking(cancelled)))
     }
 
-    pub(super) fn check_in(&self, name: &BookingRef, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn check_in(
+        &self,
+        name: &BookingRef,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let booking = self.known_booking(name)?;
         let settings = &at.settings.booking;
         match booking.state {
@@ -318,7 +326,7 @@ impl Queue {
     }
 
     /// Marks a booking as lapsed because its visitor did not arrive.
-    pub(super) fn lapse(&self, name: &BookingRef, draft: &mut Draft<'_>) {
+    pub(super) fn lapse(&self, name: &BookingRef, draft: &mut Builder<'_>) {
         let Some(booking) = self.booking(name) else { return };
         let mut lapsed = booking.clone();
         lapsed.state = BookingState::Lapsed { at_ms: draft.at.now_ms };
@@ -331,7 +339,7 @@ impl Queue {
     }
 
     /// Sets the nightly sweep timer when the first item is added to an empty queue.
-    pub(super) fn keep_sweep(&self, draft: &mut Draft<'_>) {
+    pub(super) fn ensure_sweep(&self, draft: &mut Builder<'_>) {
         if self.is_bare() {
             let due_ms = day::next_sweep_ms(draft.at);
             draft.set_timer(day::SWEEP_TIMER, due_ms);

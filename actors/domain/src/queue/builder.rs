@@ -15,7 +15,7 @@ use jiff::civil::Date;
 use std::sync::Arc;
 
 /// The context of a queue's decision, with the office's settings, hours and local date.
-pub(super) struct At<'a> {
+pub(super) struct QueueContext<'a> {
     pub context: &'a Context<'a>,
     pub settings: &'a QueueSettings,
     pub timetable: Timetable<'a>,
@@ -28,7 +28,7 @@ pub(super) struct At<'a> {
 
 impl Queue {
     /// Returns the context for deciding a command. Refuses if the office is not in the directory.
-    pub(super) fn at<'a>(&self, context: &'a Context<'a>) -> Result<At<'a>, Refusal> {
+    pub(super) fn at<'a>(&self, context: &'a Context<'a>) -> Result<QueueContext<'a>, Refusal> {
         let office = context.directory.office(&self.id);
         let office = office.ok_or_else(|| refuse(OFFICE_UNKNOWN).with("office", self.id.clone()))?;
         Ok(self.at_office(Some(office), context))
@@ -36,10 +36,14 @@ impl Queue {
 
     /// Returns the context for timers and messages, which are handled even if the office was removed from the
     /// directory.
-    pub(super) fn at_office<'a>(&self, office: Option<&Office>, context: &'a Context<'a>) -> At<'a> {
+    pub(super) fn at_office<'a>(
+        &self,
+        office: Option<&Office>,
+        context: &'a Context<'a>,
+    ) -> QueueContext<'a> {
         let offset_minutes = office.map_or(0, |office| office.utc_offset_minutes);
         let date = local_date(context.now_ms, offset_minutes);
-        At {
+        QueueContext {
             context,
             settings: context.directory.queue_settings(&self.id),
             timetable: context.directory.timetable(&self.id, context.catalogue, context.level),
@@ -49,13 +53,17 @@ impl Queue {
         }
     }
 
-    pub(super) fn known_window<'a>(&self, window: &str, at: &At<'a>) -> Result<&'a Window, Refusal> {
+    pub(super) fn known_window<'a>(
+        &self,
+        window: &str,
+        at: &QueueContext<'a>,
+    ) -> Result<&'a Window, Refusal> {
         let known = at.context.directory.window(&self.id, window);
         known.ok_or_else(|| refuse(WINDOW_UNKNOWN).with("window", window))
     }
 
-    pub(super) fn draft<'a>(&'a self, at: &'a At<'a>) -> Draft<'a> {
-        Draft {
+    pub(super) fn draft<'a>(&'a self, at: &'a QueueContext<'a>) -> Builder<'a> {
+        Builder {
             queue: self,
             at,
             board: self.board_sequence(),
@@ -68,9 +76,9 @@ impl Queue {
 }
 
 /// Builds one decision of a queue.
-pub(super) struct Draft<'a> {
+pub(super) struct Builder<'a> {
     pub queue: &'a Queue,
-    pub at: &'a At<'a>,
+    pub at: &'a QueueContext<'a>,
     /// The latest board sequence, including this decision's entries.
     board: u64,
     /// The earliest due time among the items that this decision adds.
@@ -80,7 +88,7 @@ pub(super) struct Draft<'a> {
     pub timers: Vec<TimerChange>,
 }
 
-impl Draft<'_> {
+impl Builder<'_> {
     /// Records a move, given the ticket's new state. `window` is the window that has or just had the visitor,
     /// in which case the move appears on the board. It is empty if the visitor is only waiting.
     pub fn moved(&mut self, mut ticket: Ticket, what: Move, window: &str) -> Arc<Ticket> {
@@ -162,7 +170,7 @@ impl Draft<'_> {
     }
 
     /// Finishes the decision with a reply that holds the ticket.
-    pub fn shown(self, ticket: Arc<Ticket>) -> Decision<Queue> {
+    pub fn reply_ticket(self, ticket: Arc<Ticket>) -> Decision<Queue> {
         self.done(Reply::Shown(ticket))
     }
 }

@@ -3,7 +3,7 @@
 
 use super::{
     Event, Queue, Reply, TicketRef,
-    builder::At,
+    builder::QueueContext,
     statistics::{self, Consulted},
     types::NOTE_MAX,
 };
@@ -55,7 +55,7 @@ pub(super) fn parse(name: &str) -> Option<(Date, u32)> {
 }
 
 /// The details of a consultation, as entered by an officer.
-pub(super) struct Told<'a> {
+pub(super) struct NewConsultation<'a> {
     pub window: &'a str,
     pub ticket: Option<&'a TicketRef>,
     pub service: &'a str,
@@ -68,16 +68,20 @@ impl Queue {
         self.consultations.range((day, 0)..=(day, u32::MAX)).map(|(_, consultation)| consultation.as_ref())
     }
 
-    pub(super) fn consult(&self, told: &Told<'_>, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
-        let note = told.note.trim();
+    pub(super) fn consult(
+        &self,
+        input: &NewConsultation<'_>,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
+        let note = input.note.trim();
         expect_line("note", note, NOTE_MAX)?;
-        if !told.service.is_empty() && at.context.catalogue.service(told.service).is_none() {
-            return Err(refuse(SERVICE_UNKNOWN).with("service", told.service));
+        if !input.service.is_empty() && at.context.catalogue.service(input.service).is_none() {
+            return Err(refuse(SERVICE_UNKNOWN).with("service", input.service));
         }
-        if let Some(ticket) = told.ticket {
+        if let Some(ticket) = input.ticket {
             self.known_ticket(ticket)?;
         }
-        let window = self.place_of(told.window, at)?;
+        let window = self.resolve_window(input.window, at)?;
         let number = self.consultations(at.day).last().map_or(0, |last| last.number) + 1;
         if number > CONSULTATIONS_PER_DAY_MAX {
             return Err(refuse(CONSULTATIONS_LIMIT)
@@ -87,22 +91,22 @@ impl Queue {
             day: at.day,
             number,
             at_ms: at.now_ms,
-            service: told.service.to_owned(),
+            service: input.service.to_owned(),
             note: note.to_owned(),
             officer: self.officer_at(&window, at),
             window,
-            ticket: told.ticket.cloned(),
+            ticket: input.ticket.cloned(),
         });
         let mut draft = self.draft(at);
-        self.keep_sweep(&mut draft);
-        let tallies = self.consulted_as(&consultation);
+        self.ensure_sweep(&mut draft);
+        let tallies = self.tallies_of(&consultation);
         draft.events.push(Event::Consulted { consultation: Arc::clone(&consultation), tallies });
         Ok(draft.done(Reply::Consultation(consultation)))
     }
 
     /// Resolves a consultation's window. If none is given and the caller is a workstation, its own window is
     /// used.
-    fn place_of(&self, window: &str, at: &At<'_>) -> Result<String, Refusal> {
+    fn resolve_window(&self, window: &str, at: &QueueContext<'_>) -> Result<String, Refusal> {
         if !window.is_empty() {
             return self.known_window(window, at).map(|window| window.number.clone());
         }
@@ -112,7 +116,7 @@ impl Queue {
     }
 
     /// Returns the names of the tallies that count this consultation.
-    pub(super) fn consulted_as(&self, consultation: &Consultation) -> Vec<String> {
+    pub(super) fn tallies_of(&self, consultation: &Consultation) -> Vec<String> {
         let Consultation { day, service, officer, .. } = consultation;
         let mut names = vec![statistics::day_part(*day, Consulted::ALL, "")];
         for (what, key) in [(Consulted::SERVICE, service), (Consulted::OFFICER, officer)] {

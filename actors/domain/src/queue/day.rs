@@ -7,13 +7,13 @@
 
 use super::{
     Due, Event, Move, Queue, Reply, SWEEP_TICKETS_MAX, Ticket, TicketRef, TicketState,
-    builder::{At, Draft},
+    builder::{Builder, QueueContext},
     external,
-    statistics::{DAYS_KEPT, MONTHS_KEPT},
+    statistics::{RETENTION_DAYS, RETENTION_MONTHS},
     types::Closing,
 };
 use crate::{
-    directory::Opening,
+    directory::OpeningHours,
     entity::{Context, Decision, Refusal},
     refusal::{OFFICE_CLOSED, TIMER_UNKNOWN, refuse},
     time::{local_hour_ms, plus_days},
@@ -53,7 +53,7 @@ impl DayEnd {
 }
 
 /// Returns the time of the next night's sweep.
-pub(super) fn next_sweep_ms(at: &At<'_>) -> i64 {
+pub(super) fn next_sweep_ms(at: &QueueContext<'_>) -> i64 {
     local_hour_ms(plus_days(at.day, 1), SWEEP_HOUR, at.offset_minutes)
 }
 
@@ -69,7 +69,7 @@ impl Queue {
     }
 
     /// Refuses a ticket outside the office's hours, or after the head has ended the day.
-    pub(super) fn open_now(&self, at: &At<'_>) -> Result<(), Refusal> {
+    pub(super) fn open_now(&self, at: &QueueContext<'_>) -> Result<(), Refusal> {
         let closed = || refuse(OFFICE_CLOSED).with("day", at.day.to_string());
         if self.ends.contains_key(&at.day) {
             return Err(closed());
@@ -78,8 +78,10 @@ impl Queue {
             return Ok(());
         }
         match at.timetable.receives(at.day) {
-            Opening::Hours { opens_ms, closes_ms } if (opens_ms..closes_ms).contains(&at.now_ms) => Ok(()),
-            Opening::Hours { .. } | Opening::Closed => Err(closed()),
+            OpeningHours::Hours { opens_ms, closes_ms } if (opens_ms..closes_ms).contains(&at.now_ms) => {
+                Ok(())
+            }
+            OpeningHours::Hours { .. } | OpeningHours::Closed => Err(closed()),
         }
     }
 
@@ -96,7 +98,7 @@ impl Queue {
     }
 
     /// Sets every timer that the queue needs, regardless of which are already set.
-    pub(super) fn set_timers(&self, draft: &mut Draft<'_>) {
+    pub(super) fn set_timers(&self, draft: &mut Builder<'_>) {
         let at = draft.at;
         let soon_ms = at.now_ms + PAUSE_MS;
         if let Some((due_ms, _)) = self.dues.first() {
@@ -117,7 +119,7 @@ impl Queue {
 
     /// Does one batch of the nightly cleanup. In order: closes open tickets of past days, removes past data,
     /// folds daily statistics into months, and removes old months.
-    fn sweep(&self, at: &At<'_>) -> Decision<Self> {
+    fn sweep(&self, at: &QueueContext<'_>) -> Decision<Self> {
         let mut draft = self.draft(at);
         self.close_some(&mut draft, |ticket| ticket.day < at.day);
         if draft.events.is_empty() {
@@ -134,7 +136,7 @@ impl Queue {
             }
         }
         // Fold whole months, so that no month is partly daily and partly folded.
-        let days_from = plus_days(at.day, -DAYS_KEPT).first_of_month();
+        let days_from = plus_days(at.day, -RETENTION_DAYS).first_of_month();
         if draft.events.is_empty() {
             let parts: Vec<_> = self.past_consultations(days_from).take(SWEEP_PARTS_MAX).collect();
             if !parts.is_empty() {
@@ -148,7 +150,7 @@ impl Queue {
             }
         }
         if draft.events.is_empty() {
-            let oldest = at.day.saturating_sub(jiff::Span::new().months(MONTHS_KEPT));
+            let oldest = at.day.saturating_sub(jiff::Span::new().months(RETENTION_MONTHS));
             let parts = self.tallies_to_clear(oldest);
             if !parts.is_empty() {
                 draft.events.push(Event::Cleared { parts });
@@ -165,9 +167,9 @@ impl Queue {
 
     /// Returns the parts to remove: bookings and day ends of past days, and external events from before
     /// yesterday. Yesterday's events may still be resent.
-    fn parts_of_the_past(&self, at: &At<'_>) -> Vec<String> {
+    fn parts_of_the_past(&self, at: &QueueContext<'_>) -> Vec<String> {
         let bookings = self.bookings.keys().take_while(|booking| booking.day < at.day);
-        let yesterday = external::seen_of(plus_days(at.day, -1));
+        let yesterday = external::seen_prefix(plus_days(at.day, -1));
         let seen = self.seen.keys().take_while(|name| **name < yesterday);
         let ends = self.ends.values().take_while(|end| end.day < at.day);
         bookings
@@ -179,13 +181,13 @@ impl Queue {
     }
 
     /// Returns true if a ticket's day has ended.
-    fn is_over(&self, name: &TicketRef, at: &At<'_>) -> bool {
+    fn is_over(&self, name: &TicketRef, at: &QueueContext<'_>) -> bool {
         name.day < at.day || self.ticket(name).is_some_and(|ticket| self.over_ms(ticket, at) <= at.now_ms)
     }
 
     /// Returns when a ticket's day ends: some time after closing, or when the head ended it. A booked visitor
     /// who was admitted after that is served until midnight.
-    pub(super) fn over_ms(&self, ticket: &Ticket, at: &At<'_>) -> i64 {
+    pub(super) fn over_ms(&self, ticket: &Ticket, at: &QueueContext<'_>) -> i64 {
         let day = ticket.ticket.day;
         let ends_ms = at.timetable.day_ends_ms(day);
         let ends_ms = self.ends.get(&day).map_or(ends_ms, |end| end.closed_ms.min(ends_ms));
@@ -193,7 +195,7 @@ impl Queue {
     }
 
     /// Closes a batch of the open tickets selected by `over`, oldest first. Returns true if more remain.
-    fn close_some(&self, draft: &mut Draft<'_>, over: impl Fn(&TicketRef) -> bool) -> bool {
+    fn close_some(&self, draft: &mut Builder<'_>, over: impl Fn(&TicketRef) -> bool) -> bool {
         let mut left = self.open.iter().filter(|ticket| over(ticket));
         for name in left.by_ref().take(CLOSE_TICKETS_MAX) {
             let Some(ticket) = self.ticket(name) else { continue };
@@ -214,7 +216,7 @@ impl Queue {
     }
 
     /// Handles the `close` timer by closing a batch of the tickets whose day has ended.
-    fn close(&self, at: &At<'_>) -> Decision<Self> {
+    fn close(&self, at: &QueueContext<'_>) -> Decision<Self> {
         let mut draft = self.draft(at);
         let more = self.close_some(&mut draft, |ticket| self.is_over(ticket, at));
         let closed: BTreeSet<_> = self.open.iter().filter(|ticket| self.is_over(ticket, at)).collect();
@@ -231,13 +233,13 @@ impl Queue {
     }
 
     /// Ends the day on the command of the office's head. No more tickets are issued.
-    pub(super) fn close_day(&self, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn close_day(&self, at: &QueueContext<'_>) -> Result<Decision<Self>, Refusal> {
         let mut draft = self.draft(at);
         if !self.ends.contains_key(&at.day) {
             let end = DayEnd { day: at.day, closed_ms: at.now_ms };
             draft.events.push(Event::DayClosed(Arc::new(end)));
         }
-        self.keep_sweep(&mut draft);
+        self.ensure_sweep(&mut draft);
         let open = self.open.iter().filter(|ticket| ticket.day <= at.day).count();
         let more = self.close_some(&mut draft, |ticket| ticket.day <= at.day);
         if more {
@@ -251,7 +253,7 @@ impl Queue {
     }
 
     /// Handles a batch of due items, earliest first.
-    fn dues(&self, at: &At<'_>) -> Decision<Self> {
+    fn dues(&self, at: &QueueContext<'_>) -> Decision<Self> {
         let mut draft = self.draft(at);
         let mut dues = self.dues.iter();
         let now: Vec<_> =

@@ -4,11 +4,11 @@
 //! Inbound, [`super::Command::Outside`] applies an event once per system and id. A duplicate, even on the
 //! next day, is answered with the ticket's current state. An external ticket is known by its own name but
 //! also gets one of our numbers, because numbers must be unique across issuers. Outbound,
-//! [`OutsideEvent::of`] converts one of our events to the same form.
+//! [`ExternalEvent::of`] converts one of our events to the same form.
 
 use super::{
     Command, Destination, Event, Move, Moved, Purpose, Queue, Reply, Ticket, TicketRef, VisitOutcome,
-    builder::At, tickets::Visitor,
+    builder::QueueContext, tickets::Visitor,
 };
 use crate::{
     entity::{Decision, Refusal},
@@ -22,7 +22,7 @@ use std::sync::Arc;
 
 /// The maximum number of external events per office and day: 1,000 visitors with a dozen each. It bounds
 /// memory, which holds up to three days' events until the nightly sweep removes the oldest.
-pub const OUTSIDE_EVENTS_PER_DAY_MAX: usize = 20_000;
+pub const EXTERNAL_EVENTS_PER_DAY_MAX: usize = 20_000;
 /// The maximum length of a system's name. The limits for event ids and external ticket names follow.
 pub(crate) const SYSTEM_MAX: usize = 32;
 const ID_MAX: usize = 64;
@@ -32,14 +32,14 @@ pub const OWN_SYSTEM: &str = "okno";
 
 /// A ticket's name in an external queue system.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct OutsideName {
+pub struct ExternalName {
     pub system: String,
     pub number: String,
 }
 
 /// The kind and details of an event exchanged between queue systems.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum OutsideHappened {
+pub enum ExternalEventKind {
     Registered { purpose: Purpose, service: String, category: String },
     Called { window: String },
     CalledAgain { window: String },
@@ -53,7 +53,7 @@ pub enum OutsideHappened {
     Left,
 }
 
-impl OutsideHappened {
+impl ExternalEventKind {
     /// Returns the window at which the event happened, if any.
     pub fn window_mut(&mut self) -> Option<&mut String> {
         match self {
@@ -72,7 +72,7 @@ impl OutsideHappened {
 
 /// An event in the form that queue systems exchange.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct OutsideEvent {
+pub struct ExternalEvent {
     /// The name of the reporting system.
     pub system: String,
     /// The event's id in that system, used to detect duplicates.
@@ -81,12 +81,12 @@ pub struct OutsideEvent {
     pub ticket: String,
     /// When the event happened in that system. It is only recorded: decisions use our own time.
     pub at_ms: i64,
-    pub happened: OutsideHappened,
+    pub happened: ExternalEventKind,
 }
 
 /// The record of an external event that was processed, used to detect duplicates.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Seen {
+pub struct SeenEvent {
     /// The day on which the event was processed.
     pub day: Date,
     pub system: String,
@@ -96,22 +96,22 @@ pub struct Seen {
     pub happened_ms: i64,
 }
 
-impl Seen {
+impl SeenEvent {
     pub fn part_name(&self) -> String {
         seen_part(self.day, &self.system, &self.id)
     }
 }
 
 fn seen_part(day: Date, system: &str, id: &str) -> String {
-    format!("{}{system}:{id}", seen_of(day))
+    format!("{}{system}:{id}", seen_prefix(day))
 }
 
 /// Returns the name prefix of the parts that record a day's external events.
-pub(super) fn seen_of(day: Date) -> String {
+pub(super) fn seen_prefix(day: Date) -> String {
     format!("seen:{day}:")
 }
 
-impl OutsideEvent {
+impl ExternalEvent {
     /// Converts one of our events for external systems, or returns `None` if it does not concern them. The id
     /// is deterministic: office, ticket and ticket revision.
     pub fn of(office: &str, event: &Event, at_ms: i64) -> Option<Self> {
@@ -119,21 +119,21 @@ impl OutsideEvent {
         let Moved { ticket, what, window, .. } = &**moved;
         let window = window.clone();
         let happened = match what {
-            Move::Taken => OutsideHappened::Registered {
+            Move::Taken => ExternalEventKind::Registered {
                 purpose: ticket.purpose,
                 service: ticket.service.clone(),
                 category: ticket.category.clone(),
             },
-            Move::Called => OutsideHappened::Called { window },
-            Move::CalledAgain => OutsideHappened::CalledAgain { window },
-            Move::Begun => OutsideHappened::Begun { window },
+            Move::Called => ExternalEventKind::Called { window },
+            Move::CalledAgain => ExternalEventKind::CalledAgain { window },
+            Move::Begun => ExternalEventKind::Begun { window },
             Move::PutOff => {
                 let super::TicketState::PutOff { until_ms } = ticket.state else { return None };
                 let minutes = (until_ms - at_ms).max(0) / crate::time::MINUTE_MS;
-                OutsideHappened::PutOff { window, minutes: u16::try_from(minutes).unwrap_or(u16::MAX) }
+                ExternalEventKind::PutOff { window, minutes: u16::try_from(minutes).unwrap_or(u16::MAX) }
             }
-            Move::CameBack => OutsideHappened::CameBack,
-            Move::Redirected => OutsideHappened::Redirected {
+            Move::CameBack => ExternalEventKind::CameBack,
+            Move::Redirected => ExternalEventKind::Redirected {
                 window,
                 to: if ticket.bound.is_empty() {
                     Destination::Service(ticket.service.clone())
@@ -141,10 +141,10 @@ impl OutsideEvent {
                     Destination::Window(ticket.bound.clone())
                 },
             },
-            Move::Returned | Move::ReturnedToHead => OutsideHappened::Returned { window },
-            Move::Finished => OutsideHappened::Finished { window },
-            Move::DidNotCome => OutsideHappened::DidNotCome { window },
-            Move::Left | Move::DayOver => OutsideHappened::Left,
+            Move::Returned | Move::ReturnedToHead => ExternalEventKind::Returned { window },
+            Move::Finished => ExternalEventKind::Finished { window },
+            Move::DidNotCome => ExternalEventKind::DidNotCome { window },
+            Move::Left | Move::DayOver => ExternalEventKind::Left,
             // Only the moves listed above are reported externally.
             _ => return None,
         };
@@ -161,11 +161,15 @@ impl OutsideEvent {
 
 impl Queue {
     /// Returns our ticket for an external system's ticket.
-    pub fn ticket_of_outside(&self, day: Date, name: &OutsideName) -> Option<&Ticket> {
+    pub fn ticket_of_external(&self, day: Date, name: &ExternalName) -> Option<&Ticket> {
         self.outside.get(&(day, name.clone())).and_then(|ticket| self.ticket(ticket))
     }
 
-    pub(super) fn take_outside(&self, event: &OutsideEvent, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn take_external(
+        &self,
+        event: &ExternalEvent,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         expect_code("event.system", &event.system, SYSTEM_MAX)?;
         expect_code("event.id", &event.id, ID_MAX)?;
         if event.ticket.trim().is_empty() {
@@ -180,19 +184,21 @@ impl Queue {
             let ticket = seen.ticket.as_ref().and_then(|name| self.tickets.get(name)).cloned();
             return Ok(self.draft(at).done(Reply::Outside(ticket)));
         }
-        let of_today = || self.seen.range(seen_of(at.day)..).count();
-        if self.seen.len() >= OUTSIDE_EVENTS_PER_DAY_MAX && of_today() >= OUTSIDE_EVENTS_PER_DAY_MAX {
-            return Err(refuse(OUTSIDE_LIMIT).with("events", format!("at most {OUTSIDE_EVENTS_PER_DAY_MAX}")));
+        let of_today = || self.seen.range(seen_prefix(at.day)..).count();
+        if self.seen.len() >= EXTERNAL_EVENTS_PER_DAY_MAX && of_today() >= EXTERNAL_EVENTS_PER_DAY_MAX {
+            return Err(
+                refuse(OUTSIDE_LIMIT).with("events", format!("at most {EXTERNAL_EVENTS_PER_DAY_MAX}"))
+            );
         }
-        let name = OutsideName { system: event.system.clone(), number: event.ticket.clone() };
-        let known = self.ticket_of_outside(at.day, &name);
+        let name = ExternalName { system: event.system.clone(), number: event.ticket.clone() };
+        let known = self.ticket_of_external(at.day, &name);
         let mut decision = match (&event.happened, known) {
-            (OutsideHappened::Registered { .. }, Some(ticket)) => {
+            (ExternalEventKind::Registered { .. }, Some(ticket)) => {
                 return Err(refuse(TICKET_STATE)
                     .with("state", ticket.state.name())
                     .with("expected", "a ticket that is new here"));
             }
-            (OutsideHappened::Registered { purpose, service, category }, None) => {
+            (ExternalEventKind::Registered { purpose, service, category }, None) => {
                 let visitor = Visitor {
                     purpose: *purpose,
                     service,
@@ -214,7 +220,7 @@ impl Queue {
             },
         };
         let ticket = decision.reply.ticket();
-        decision.events.push(Event::OutsideTaken(Arc::new(Seen {
+        decision.events.push(Event::OutsideTaken(Arc::new(SeenEvent {
             day: at.day,
             system: event.system.clone(),
             id: event.id.clone(),
@@ -227,26 +233,26 @@ impl Queue {
 }
 
 /// Returns the command that reproduces an external event in our queue, if one is needed.
-fn command(happened: &OutsideHappened, ticket: &TicketRef) -> Option<Command> {
+fn command(happened: &ExternalEventKind, ticket: &TicketRef) -> Option<Command> {
     let ticket = ticket.clone();
     Some(match happened {
-        OutsideHappened::Called { window } => Command::CallNumber { ticket, window: window.clone() },
-        OutsideHappened::CalledAgain { window } => Command::CallAgain { ticket, window: window.clone() },
-        OutsideHappened::Begun { window } => Command::Begin { ticket, window: window.clone() },
-        OutsideHappened::PutOff { window, minutes } => {
+        ExternalEventKind::Called { window } => Command::CallNumber { ticket, window: window.clone() },
+        ExternalEventKind::CalledAgain { window } => Command::CallAgain { ticket, window: window.clone() },
+        ExternalEventKind::Begun { window } => Command::Begin { ticket, window: window.clone() },
+        ExternalEventKind::PutOff { window, minutes } => {
             Command::PutOff { ticket, window: window.clone(), minutes: *minutes }
         }
-        OutsideHappened::Redirected { window, to } => {
+        ExternalEventKind::Redirected { window, to } => {
             Command::Redirect { ticket, window: window.clone(), to: to.clone() }
         }
-        OutsideHappened::Returned { window } => Command::ReturnToQueue { ticket, window: window.clone() },
-        OutsideHappened::Finished { window } => {
+        ExternalEventKind::Returned { window } => Command::ReturnToQueue { ticket, window: window.clone() },
+        ExternalEventKind::Finished { window } => {
             Command::Finish { ticket, window: window.clone(), outcome: VisitOutcome::Served }
         }
-        OutsideHappened::DidNotCome { window } => {
+        ExternalEventKind::DidNotCome { window } => {
             Command::Finish { ticket, window: window.clone(), outcome: VisitOutcome::NoShow }
         }
-        OutsideHappened::Left => Command::Leave { ticket },
-        OutsideHappened::Registered { .. } | OutsideHappened::CameBack => return None,
+        ExternalEventKind::Left => Command::Leave { ticket },
+        ExternalEventKind::Registered { .. } | ExternalEventKind::CameBack => return None,
     })
 }

@@ -5,8 +5,8 @@
 //! calendar, catalogue or directory, and disappear when it is reverted. The booking remains, and a visitor
 //! who arrives still gets a ticket ([`Queue::check_in`](super::Queue)).
 
-use super::{Booking, BookingState, Purpose, Queue, builder::At};
-use crate::{directory::Opening, entity::Context};
+use super::{Booking, BookingState, Purpose, Queue, builder::QueueContext};
+use crate::{directory::OpeningHours, entity::Context};
 use jiff::civil::Date;
 
 /// The reason a booked visit cannot take place.
@@ -50,12 +50,12 @@ impl Queue {
     }
 
     /// Returns what hinders a booking, regardless of its state.
-    pub(super) fn hindrance_at(&self, booking: &Booking, at: &At<'_>) -> Option<Hindrance> {
+    pub(super) fn hindrance_at(&self, booking: &Booking, at: &QueueContext<'_>) -> Option<Hindrance> {
         let (day, slot_ms) = (booking.booking.day, booking.slot_ms);
         let ended = self.ends.get(&day).is_some_and(|end| end.closed_ms <= slot_ms);
         let open = match at.timetable.opening(day) {
-            Opening::Hours { opens_ms, closes_ms } => (opens_ms..closes_ms).contains(&slot_ms),
-            Opening::Closed => false,
+            OpeningHours::Hours { opens_ms, closes_ms } => (opens_ms..closes_ms).contains(&slot_ms),
+            OpeningHours::Closed => false,
         };
         if ended || !open {
             return Some(Hindrance::Closed);
@@ -65,7 +65,7 @@ impl Queue {
         if booking.purpose == Purpose::Apply && !offered {
             return Some(Hindrance::ServiceEnded);
         }
-        let group = self.letter(booking.purpose, &booking.service, at);
+        let group = self.prefix(booking.purpose, &booking.service, at);
         (!self.is_served(group, at)).then_some(Hindrance::NoWindow)
     }
 }

@@ -9,8 +9,8 @@
 //! - [`statistics`], [`consultations`]: counts. [`outside`]: external queue systems. [`officers`]: assigning
 //!   cases.
 //! - `day`: timers, the end of the day and cleanup. `restored`: avoiding reuse of numbers after a restore.
-//! - [`numbers`]: the office's case numbers. [`Share`]: partial loading for readers.
-//! - `alone`: behaviour while the office is offline. `retell`: replay of its offline actions.
+//! - [`numbers`]: the office's case numbers. [`Subset`]: partial loading for readers.
+//! - `alone`: behaviour while the office is offline. `replay`: replay of its offline actions.
 //!
 //! Invariants:
 //!
@@ -47,34 +47,34 @@ pub mod types;
 pub mod v1;
 mod windows;
 
-pub use board::{BOARD_TAIL, BoardEntry, BoardNews, BoardState};
+pub use board::{BOARD_TAIL, BoardEntry, BoardState, BoardUpdate};
 pub use bookings::{BOOKINGS_MAX, Booking, BookingRef, BookingState};
 pub use consultations::{CONSULTATIONS_PER_DAY_MAX, Consultation};
 pub use day::DayEnd;
-pub use external::{OUTSIDE_EVENTS_PER_DAY_MAX, OutsideEvent, OutsideHappened, OutsideName, Seen};
+pub use external::{EXTERNAL_EVENTS_PER_DAY_MAX, ExternalEvent, ExternalEventKind, ExternalName, SeenEvent};
 pub use hindrances::Hindrance;
 pub use numbers::Numbers;
-pub use officers::{WORK_MAX, Work};
-pub use statistics::{Consulted, Counted, Ending, Spread, Statistics, Tally};
-pub use subset::Share;
+pub use officers::{CaseAssignment, WORK_MAX};
+pub use statistics::{Consulted, Counted, Ending, Histogram, Statistics, Tally};
+pub use subset::Subset;
 pub use types::{
     CALLS_MAX, CASES_PER_TICKET_MAX, Closing, Command, Destination, Event, Move, Moved, Part, Purpose,
-    REDIRECTS_MAX, Reply, Root, SWEEP_TICKETS_MAX, TICKETS_PER_LETTER_MAX, Ticket, TicketRef, TicketState,
+    REDIRECTS_MAX, Reply, Root, SWEEP_TICKETS_MAX, TICKETS_PER_PREFIX_MAX, Ticket, TicketRef, TicketState,
     VisitOutcome,
 };
 pub use v1::TicketV1;
-pub use windows::{Desk, DeskState, Unattended};
+pub use windows::{Unattended, WindowRecord, WindowState};
 
 use crate::{
     access,
     entity::{Context, Decision, Entity, EntityRef, EventMeta, Kind, PartName, Refusal, Row},
     level,
     message::Message,
-    office_sync::{Retelling, Told},
+    office_sync::{Replay, SyncedEntry},
     refusal::{OUTSIDE_FOREIGN, refuse},
 };
 use jiff::civil::Date;
-use order::{Lane, Turn};
+use order::{Lane, Rank};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -97,21 +97,21 @@ pub struct Queue {
     id: String,
     root: Root,
     tickets: BTreeMap<TicketRef, Arc<Ticket>>,
-    desks: BTreeMap<String, Arc<Desk>>,
+    desks: BTreeMap<String, Arc<WindowRecord>>,
     bookings: BTreeMap<BookingRef, Arc<Booking>>,
     /// The last [`BOARD_TAIL`] board entries, keyed by sequence.
     board: BTreeMap<u64, Arc<BoardEntry>>,
     /// The statistics tallies, keyed by part name.
     tallies: BTreeMap<PartName, Arc<Tally>>,
     /// The external events already processed, keyed by part name.
-    seen: BTreeMap<PartName, Arc<Seen>>,
+    seen: BTreeMap<PartName, Arc<SeenEvent>>,
     /// The assignments of cases to officers, keyed by case.
-    work: BTreeMap<String, Arc<Work>>,
+    work: BTreeMap<String, Arc<CaseAssignment>>,
     ends: BTreeMap<Date, Arc<DayEnd>>,
     /// The consultations, keyed by day and number.
     consultations: BTreeMap<(Date, u32), Arc<Consultation>>,
     // The remaining fields are indexes derived from those above.
-    waiting: BTreeMap<Lane, BTreeSet<Turn>>,
+    waiting: BTreeMap<Lane, BTreeSet<Rank>>,
     /// The ticket that each window holds, keyed by day and window.
     windows: BTreeMap<(Date, String), TicketRef>,
     /// The tickets that have not reached a final state.
@@ -121,7 +121,7 @@ pub struct Queue {
     /// office both booked it.
     slots: BTreeMap<(i64, String), BTreeSet<BookingRef>>,
     /// The tickets from external systems, keyed by day, system and external name.
-    outside: BTreeMap<(Date, OutsideName), TicketRef>,
+    outside: BTreeMap<(Date, ExternalName), TicketRef>,
     /// The number of cases assigned to each officer.
     loads: BTreeMap<String, u32>,
 }
@@ -162,7 +162,7 @@ impl Queue {
     }
 
     /// Returns a window's last known state, or `None` if it was never opened.
-    pub fn desk(&self, window: &str) -> Option<&Desk> {
+    pub fn desk(&self, window: &str) -> Option<&WindowRecord> {
         self.desks.get(window).map(Arc::as_ref)
     }
 
@@ -172,7 +172,7 @@ impl Queue {
     }
 
     /// Returns the states of all windows, ordered by number.
-    pub fn desks(&self) -> impl Iterator<Item = &Desk> {
+    pub fn desks(&self) -> impl Iterator<Item = &WindowRecord> {
         self.desks.values().map(Arc::as_ref)
     }
 
@@ -181,7 +181,7 @@ impl Queue {
         let name = &ticket.ticket;
         match &ticket.state {
             TicketState::Waiting => {
-                self.waiting.entry(order::lane(&ticket)).or_default().insert(order::turn(&ticket));
+                self.waiting.entry(order::lane(&ticket)).or_default().insert(order::rank(&ticket));
             }
             TicketState::Called { window, .. } | TicketState::InService { window, .. } => {
                 self.windows.insert((name.day, window.clone()), name.clone());
@@ -206,7 +206,7 @@ impl Queue {
             TicketState::Waiting => {
                 let lane = order::lane(&ticket);
                 if let Some(turns) = self.waiting.get_mut(&lane) {
-                    turns.remove(&order::turn(&ticket));
+                    turns.remove(&order::rank(&ticket));
                     if turns.is_empty() {
                         self.waiting.remove(&lane);
                     }
@@ -239,9 +239,9 @@ impl Queue {
             self.root.last_numbers.clear();
         }
         let mut letters = name.number.chars();
-        let letter = letters.next().unwrap_or('?');
-        let number = letters.as_str().parse().unwrap_or(TICKETS_PER_LETTER_MAX);
-        let last = self.root.last_numbers.entry(letter).or_default();
+        let prefix = letters.next().unwrap_or('?');
+        let number = letters.as_str().parse().unwrap_or(TICKETS_PER_PREFIX_MAX);
+        let last = self.root.last_numbers.entry(prefix).or_default();
         *last = number.max(*last);
     }
 
@@ -330,7 +330,7 @@ impl Entity for Queue {
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let at = self.at(context)?;
         if self.root.alone {
-            return self.command_alone(command, &at);
+            return self.command_offline(command, &at);
         }
         let decision = self.command(command, &at)?;
         // Skip automatic calls, so that a visitor who was just returned is not called again at once.
@@ -372,8 +372,8 @@ impl Entity for Queue {
             Event::OutsideTaken(seen) => {
                 self.seen.insert(seen.part_name(), Arc::clone(seen));
             }
-            Event::CaseGiven(work) => self.give(Arc::clone(work)),
-            Event::CaseLeft { case } => self.ungive(case),
+            Event::CaseGiven(work) => self.assign(Arc::clone(work)),
+            Event::CaseLeft { case } => self.unassign(case),
             Event::DayClosed(end) => {
                 self.ends.insert(end.day, Arc::clone(end));
             }
@@ -385,7 +385,7 @@ impl Entity for Queue {
             }
             Event::Woke => {}
             Event::Alone(alone) => self.root.alone = *alone,
-            Event::HallLost(day) => self.root.leave_out(*day),
+            Event::HallLost(day) => self.root.skip_numbers(*day),
             Event::NumbersChanged(numbers) => self.root.numbers = Arc::clone(numbers),
             Event::Consulted { consultation, tallies } => self.consulted(consultation, tallies),
         }
@@ -467,7 +467,7 @@ impl Entity for Queue {
                 Part::Seen(seen) => {
                     queue.seen.insert(name, seen);
                 }
-                Part::Work(work) => queue.give(work),
+                Part::Work(work) => queue.assign(work),
                 Part::Day(end) => {
                     queue.ends.insert(end.day, end);
                 }
@@ -491,8 +491,8 @@ impl Entity for Queue {
         }
     }
 
-    fn retell(&self, told: &Told<'_>, context: &Context<'_>) -> Result<Retelling<Self>, Refusal> {
-        self.take_told(told, context)
+    fn replay(&self, synced: &SyncedEntry<'_>, context: &Context<'_>) -> Result<Replay<Self>, Refusal> {
+        self.replay_entry(synced, context)
     }
 
     fn no_reply() -> Reply {
@@ -520,7 +520,7 @@ impl Entity for Queue {
             }
             ("connector", Command::Outside(event)) => {
                 let settings = context.directory.queue_settings(office);
-                if settings.may_tell(&event.system, &context.origin.principal.id) {
+                if settings.may_report(&event.system, &context.origin.principal.id) {
                     Ok(())
                 } else {
                     Err(refuse(OUTSIDE_FOREIGN).with("system", event.system.clone()))

@@ -7,7 +7,7 @@
 //!   assigned.
 //! - While cases are waiting, a block has been requested.
 
-use super::{Event, Queue, Reply, builder::Draft};
+use super::{Event, Queue, Reply, builder::Builder};
 use crate::{
     directory,
     entity::{Decision, EntityRef, Kind, Refusal, Send},
@@ -37,7 +37,7 @@ pub struct Numbers {
 
 impl Queue {
     /// Handles a case's request for a number.
-    pub(super) fn number_wanted(&self, case: &str, draft: &mut Draft<'_>) -> Result<(), Refusal> {
+    pub(super) fn number_wanted(&self, case: &str, draft: &mut Builder<'_>) -> Result<(), Refusal> {
         let mut numbers = self.numbers().clone();
         if !numbers.waiting.iter().any(|waiting| waiting == case) {
             if numbers.waiting.len() >= WAITING_MAX {
@@ -45,7 +45,7 @@ impl Queue {
             }
             numbers.waiting.push(case.to_owned());
         }
-        give(numbers, draft);
+        assign(numbers, draft);
         Ok(())
     }
 
@@ -54,14 +54,14 @@ impl Queue {
         &self,
         source: &EntityRef,
         message: &Message,
-        mut draft: Draft<'_>,
+        mut draft: Builder<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let mut numbers = self.numbers().clone();
         match message {
             Message::BlockGiven { series, from, to } => {
                 (numbers.series, numbers.next, numbers.end) = (*series, *from, *to);
                 numbers.asked = false;
-                give(numbers, &mut draft);
+                assign(numbers, &mut draft);
             }
             // No blocks are left, so the cases continue without a number.
             Message::Refused { reason, .. } => {
@@ -87,7 +87,7 @@ fn to_case(id: String, message: Message) -> Send {
 }
 
 /// Assigns numbers to waiting cases while the block lasts, and requests another when it is used up.
-fn give(mut numbers: Numbers, draft: &mut Draft<'_>) {
+fn assign(mut numbers: Numbers, draft: &mut Builder<'_>) {
     if numbers.series != draft.at.context.fence.generation {
         numbers.next = numbers.end;
     }

@@ -6,8 +6,8 @@
 //! taken over.
 
 use super::{
-    CASES_PER_TICKET_MAX, DeskState, Event, Move, Queue, Reply, TicketState,
-    builder::{At, Draft},
+    CASES_PER_TICKET_MAX, Event, Move, Queue, Reply, TicketState, WindowState,
+    builder::{Builder, QueueContext},
     tickets::wrong_state,
 };
 use crate::{
@@ -24,7 +24,7 @@ pub const WORK_MAX: usize = 10_000;
 
 /// The assignment of a case to an officer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Work {
+pub struct CaseAssignment {
     pub case: String,
     /// The officer's id in the directory.
     pub officer: String,
@@ -46,13 +46,13 @@ impl Queue {
         self.loads.get(officer).copied().unwrap_or(0)
     }
 
-    pub(super) fn give(&mut self, work: Arc<Work>) {
-        self.ungive(&work.case);
+    pub(super) fn assign(&mut self, work: Arc<CaseAssignment>) {
+        self.unassign(&work.case);
         *self.loads.entry(work.officer.clone()).or_default() += 1;
         self.work.insert(work.case.clone(), work);
     }
 
-    pub(super) fn ungive(&mut self, case: &str) {
+    pub(super) fn unassign(&mut self, case: &str) {
         let Some(old) = self.work.remove(case) else { return };
         if let Some(load) = self.loads.get_mut(&old.officer) {
             *load -= 1;
@@ -78,15 +78,15 @@ impl Queue {
             Kind::Case => {}
             Kind::Directory => return self.take_block(source, message, draft),
             Kind::Outpost if source.id == self.id => {
-                let alone = match message {
-                    Message::Alone(alone) => *alone,
+                let offline = match message {
+                    Message::Offline(offline) => *offline,
                     Message::HallLost => {
                         draft.events.push(Event::HallLost(at.day));
                         false
                     }
                     _ => return unexpected(),
                 };
-                return Ok(self.keep_hall(source, alone, draft));
+                return Ok(self.set_offline(source, offline, draft));
             }
             _ => return unexpected(),
         }
@@ -114,11 +114,11 @@ impl Queue {
                     Some(officer) => officer.to_owned(),
                     None => self.least_loaded(&at)?.id.clone(),
                 };
-                self.give_case(case, &officer, &mut draft)?;
+                self.assign_case(case, &officer, &mut draft)?;
                 Message::OfficerGiven { officer }
             }
             Message::OfficerTook { officer } => {
-                self.give_case(case, officer, &mut draft)?;
+                self.assign_case(case, officer, &mut draft)?;
                 Message::OfficerNoted
             }
             Message::CaseDone => {
@@ -138,7 +138,7 @@ impl Queue {
         Ok(draft.done(Reply::None))
     }
 
-    fn give_case(&self, case: &str, officer: &str, draft: &mut Draft<'_>) -> Result<(), Refusal> {
+    fn assign_case(&self, case: &str, officer: &str, draft: &mut Builder<'_>) -> Result<(), Refusal> {
         match self.officer_of(case) {
             Some(known) if known == officer => return Ok(()),
             Some(_) => {}
@@ -147,7 +147,7 @@ impl Queue {
             }
             None => {}
         }
-        draft.events.push(Event::CaseGiven(Arc::new(Work {
+        draft.events.push(Event::CaseGiven(Arc::new(CaseAssignment {
             case: case.to_owned(),
             officer: officer.to_owned(),
             since_ms: draft.at.now_ms,
@@ -156,10 +156,12 @@ impl Queue {
     }
 
     /// Returns the office's officer with the fewest cases, preferring those at work.
-    fn least_loaded<'a>(&self, at: &At<'a>) -> Result<&'a Person, Refusal> {
+    fn least_loaded<'a>(&self, at: &QueueContext<'a>) -> Result<&'a Person, Refusal> {
         let at_work: BTreeSet<&str> = self
             .desks()
-            .filter(|desk| desk.day == at.day && desk.state != DeskState::Closed && desk.unattended.is_none())
+            .filter(|desk| {
+                desk.day == at.day && desk.state != WindowState::Closed && desk.unattended.is_none()
+            })
             .map(|desk| desk.officer.as_str())
             .collect();
         at.context

@@ -3,8 +3,8 @@
 //! arrive later through `retell`.
 
 use super::{
-    Command, Desk, Event, Queue, Reply,
-    builder::{At, Draft},
+    Command, Event, Queue, Reply, WindowRecord,
+    builder::{Builder, QueueContext},
 };
 use crate::{
     entity::{Decision, EntityRef, Refusal, Send},
@@ -15,11 +15,15 @@ use std::sync::Arc;
 
 impl Queue {
     /// Returns true if the office server runs the hall, in which case this state may be stale.
-    pub const fn is_alone(&self) -> bool {
+    pub const fn is_offline(&self) -> bool {
         self.root.alone
     }
 
-    pub(super) fn command_alone(&self, command: &Command, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn command_offline(
+        &self,
+        command: &Command,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         match command {
             Command::Book { .. } | Command::CancelBooking { .. } | Command::Attended { .. } => {
                 self.command(command, at)
@@ -31,7 +35,7 @@ impl Queue {
                 decision.timers.clear();
                 decision.events.clear();
                 if let Some(desk) = self.desk(window) {
-                    let after = Arc::new(Desk { leased: false, ..desk.clone() });
+                    let after = Arc::new(WindowRecord { leased: false, ..desk.clone() });
                     decision.events.extend(desk.leased.then(|| Event::WindowChanged(Arc::clone(&after))));
                     decision.reply = Reply::Window(after);
                 }
@@ -43,14 +47,19 @@ impl Queue {
 
     /// Switches the hall's owner as the office sync entity directs. An office also applies `false` to its own
     /// replica without syncing it, so that must change only the flag and the timers.
-    pub(super) fn keep_hall(&self, outpost: &EntityRef, alone: bool, mut draft: Draft<'_>) -> Decision<Self> {
-        if alone != self.root.alone {
-            draft.events.push(Event::Alone(alone));
+    pub(super) fn set_offline(
+        &self,
+        source: &EntityRef,
+        offline: bool,
+        mut draft: Builder<'_>,
+    ) -> Decision<Self> {
+        if offline != self.root.alone {
+            draft.events.push(Event::Alone(offline));
         }
-        if alone {
+        if offline {
             // The link was lost, not the workstations. If one really was, the office knows and will sync it.
             let missed = self.desks().filter(|desk| desk.unattended.is_some_and(|missed| !missed.over));
-            let back = missed.map(|desk| Desk { unattended: None, ..desk.clone() });
+            let back = missed.map(|desk| WindowRecord { unattended: None, ..desk.clone() });
             draft.events.extend(back.map(Arc::new).map(Event::WindowChanged));
         } else {
             self.set_timers(&mut draft);
@@ -58,7 +67,7 @@ impl Queue {
                 draft.events.push(Event::Woke);
             }
         }
-        draft.sends.push(Send { target: outpost.clone(), message: Message::AloneNoted(alone) });
+        draft.sends.push(Send { target: source.clone(), message: Message::OfflineNoted(offline) });
         draft.done(Reply::None)
     }
 }

@@ -11,7 +11,7 @@
 //! Tickets wait in lanes, one per combination of bound window and group. A call examines only the first
 //! ticket of each lane, so its cost depends on the number of lanes, not of visitors.
 
-use super::{Queue, Ticket, TicketRef, builder::At};
+use super::{Queue, Ticket, TicketRef, builder::QueueContext};
 use crate::directory::Window;
 use jiff::civil::Date;
 
@@ -20,7 +20,7 @@ pub(super) type Lane = (String, char);
 
 /// The sort key of a waiting ticket within its lane.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Turn {
+pub(super) struct Rank {
     pub day: Date,
     pub behind_head: bool,
     pub rank_ms: i64,
@@ -32,8 +32,8 @@ pub(super) fn lane(ticket: &Ticket) -> Lane {
     (ticket.bound.clone(), ticket.group)
 }
 
-pub(super) fn turn(ticket: &Ticket) -> Turn {
-    Turn {
+pub(super) fn rank(ticket: &Ticket) -> Rank {
+    Rank {
         day: ticket.ticket.day,
         behind_head: !ticket.at_head,
         rank_ms: ticket.rank_ms,
@@ -43,13 +43,13 @@ pub(super) fn turn(ticket: &Ticket) -> Turn {
 }
 
 pub(super) fn serves(window: &Window, group: char) -> bool {
-    window.ticket_groups.is_empty() || window.ticket_groups.iter().any(|letter| letter.chars().eq([group]))
+    window.ticket_groups.is_empty() || window.ticket_groups.iter().any(|prefix| prefix.chars().eq([group]))
 }
 
 /// Returns a sort key below that of every ticket of the day.
-fn first_of(day: Date) -> Turn {
+fn first_of(day: Date) -> Rank {
     let ticket = TicketRef { day, number: String::new() };
-    Turn { day, behind_head: false, rank_ms: i64::MIN, sequence: 0, ticket }
+    Rank { day, behind_head: false, rank_ms: i64::MIN, sequence: 0, ticket }
 }
 
 impl Queue {
@@ -66,18 +66,18 @@ impl Queue {
         self.waiting
             .iter()
             .filter(|(lane, _)| self.calls_from(window, lane, day))
-            .filter_map(|(_, turns)| turns.range(&first..).next())
-            .filter(|turn| turn.day == day)
+            .filter_map(|(_, ranks)| ranks.range(&first..).next())
+            .filter(|rank| rank.day == day)
             .min()
-            .and_then(|turn| self.ticket(&turn.ticket))
+            .and_then(|rank| self.ticket(&rank.ticket))
     }
 
     /// Returns how many tickets are ahead of this one at the window that would reach it first. Only staffed
     /// windows count, unless there are none. Tickets that this window does not call are not counted.
-    pub(super) fn ahead(&self, ticket: &Ticket, at: &At<'_>) -> u32 {
+    pub(super) fn ahead(&self, ticket: &Ticket, at: &QueueContext<'_>) -> u32 {
         let (own_lane, day) = (lane(ticket), ticket.ticket.day);
-        let (first, own) = (first_of(day), turn(ticket));
-        let before = self.waiting.iter().map(|(lane, turns)| (lane, turns.range(&first..&own).count()));
+        let (first, own) = (first_of(day), rank(ticket));
+        let before = self.waiting.iter().map(|(lane, ranks)| (lane, ranks.range(&first..&own).count()));
         let before: Vec<(&Lane, usize)> = before.filter(|(_, count)| *count > 0).collect();
         let all = at.context.directory.windows(&self.id);
         let mut windows: Vec<&Window> =
@@ -98,15 +98,15 @@ impl Queue {
     /// Returns the number of waiting tickets of the queue's day.
     pub fn waiting_count(&self) -> usize {
         let Some(day) = self.root.day else { return 0 };
-        self.waiting.values().map(|turns| turns.iter().filter(|turn| turn.day == day).count()).sum()
+        self.waiting.values().map(|ranks| ranks.iter().filter(|rank| rank.day == day).count()).sum()
     }
 
     /// Returns the waiting tickets of the queue's day, in the order in which a single window serving
     /// everything would call them.
     pub fn in_order(&self) -> Vec<&Ticket> {
         let Some(day) = self.root.day else { return Vec::new() };
-        let mut turns: Vec<_> = self.waiting.values().flatten().filter(|turn| turn.day == day).collect();
-        turns.sort();
-        turns.into_iter().filter_map(|turn| self.ticket(&turn.ticket)).collect()
+        let mut ranks: Vec<_> = self.waiting.values().flatten().filter(|rank| rank.day == day).collect();
+        ranks.sort();
+        ranks.into_iter().filter_map(|rank| self.ticket(&rank.ticket)).collect()
     }
 }

@@ -14,8 +14,8 @@
 //! gap.
 
 use super::{
-    Queue, TICKETS_PER_LETTER_MAX, TicketRef,
-    builder::At,
+    Queue, TICKETS_PER_PREFIX_MAX, TicketRef,
+    builder::QueueContext,
     types::{Root, Ticket},
 };
 use crate::{
@@ -31,15 +31,15 @@ const SEQUENCES: u64 = 1 << 32;
 /// large office reach about 300 a day.
 const DAY_USED: u32 = 500;
 /// The distance between the first numbers after successive restores, in case there are several in a day.
-const APART: u32 = 125;
+const RESTORE_SPACING: u32 = 125;
 /// The count of numbers skipped if a prefix had used more than expected.
-const LEFT_OUT: u32 = 100;
+const SKIPPED: u32 = 100;
 /// The modulus whose remainder distinguishes the booking codes of different generations. It is prime, so few
 /// generation differences collide.
 const REMAINDERS: u32 = 11;
 /// One in this many booking codes, about 11,000 a day, is reserved for the cluster while the office is
 /// offline.
-const APART_SHARE: u32 = 8;
+const RESERVED_SHARE: u32 = 8;
 
 /// Returns the value just before the current generation's first sequence. It is 0 in a cluster that was never
 /// restored.
@@ -53,29 +53,26 @@ pub(super) fn next_sequence(last: u64, context: &Context<'_>) -> u64 {
     last.max(place(context)) + 1
 }
 
-/// Derives a booking code below `codes` from a random number. `apart` selects the range reserved for the
+/// Derives a booking code below `codes` from a random number. `offline` selects the range reserved for the
 /// cluster while the office server independently issues codes too.
-pub(super) fn code(random: u32, codes: u32, apart: bool, context: &Context<'_>) -> u32 {
+pub(super) fn code(random: u32, codes: u32, offline: bool, context: &Context<'_>) -> u32 {
     let remainder = u32::try_from(context.fence.generation % u64::from(REMAINDERS)).unwrap_or(0);
     let places = codes / REMAINDERS;
-    let kept_apart = if level::allows(context.level, level::OFFICES) { places / APART_SHARE } else { 0 };
-    let place = if apart && kept_apart > 0 {
-        random % kept_apart
-    } else {
-        kept_apart + random % (places - kept_apart)
-    };
+    let reserved = if level::allows(context.level, level::OFFICES) { places / RESERVED_SHARE } else { 0 };
+    let place =
+        if offline && reserved > 0 { random % reserved } else { reserved + random % (places - reserved) };
     place * REMAINDERS + remainder
 }
 
 impl Root {
     /// Makes this day's ticket numbers continue after a gap, even if they already follow one.
-    pub(super) fn leave_out(&mut self, day: Date) {
+    pub(super) fn skip_numbers(&mut self, day: Date) {
         self.hall_lost = Some(day);
         let of_day = self
             .last_numbers
             .values_mut()
-            .filter(|last| self.day == Some(day) && **last + LEFT_OUT > DAY_USED);
-        of_day.for_each(|last| *last = (*last + LEFT_OUT).min(TICKETS_PER_LETTER_MAX));
+            .filter(|last| self.day == Some(day) && **last + SKIPPED > DAY_USED);
+        of_day.for_each(|last| *last = (*last + SKIPPED).min(TICKETS_PER_PREFIX_MAX));
     }
 
     /// Records the day of a new ticket if it is the queue's first in this generation.
@@ -88,33 +85,33 @@ impl Root {
 
 impl Queue {
     /// Returns the next ticket number for a prefix.
-    pub(super) fn next_number(&self, letter: char, at: &At<'_>) -> Result<u32, Refusal> {
+    pub(super) fn next_number(&self, prefix: char, at: &QueueContext<'_>) -> Result<u32, Refusal> {
         let counted = self.root.day == Some(at.day);
-        let last = if counted { self.root.last_numbers.get(&letter).copied().unwrap_or(0) } else { 0 };
+        let last = if counted { self.root.last_numbers.get(&prefix).copied().unwrap_or(0) } else { 0 };
         let place = place(at.context);
         let resumed = self.root.last_sequence < place || (place > 0 && self.root.resumed == Some(at.day));
-        let known = |number: u32| -> Option<&Ticket> { self.ticket(&name(letter, number, at)) };
+        let known = |number: u32| -> Option<&Ticket> { self.ticket(&name(prefix, number, at)) };
         let behind_gap = !resumed || known(last).is_some_and(|ticket| ticket.sequence > place);
         let last = if behind_gap { last } else { gap(last, at.context.fence.generation) };
         let lost = self.root.hall_lost == Some(at.day);
         let last = if lost { last.max(DAY_USED) } else { last };
-        if last < TICKETS_PER_LETTER_MAX {
+        if last < TICKETS_PER_PREFIX_MAX {
             return Ok(last + 1);
         }
-        let mut left = (1..=TICKETS_PER_LETTER_MAX).rev().filter(|_| resumed || lost);
+        let mut left = (1..=TICKETS_PER_PREFIX_MAX).rev().filter(|_| resumed || lost);
         let free = left.find(|number| known(*number).is_none());
-        free.ok_or_else(|| refuse(TICKETS_EXHAUSTED).with("letter", letter.to_string()))
+        free.ok_or_else(|| refuse(TICKETS_EXHAUSTED).with("letter", prefix.to_string()))
     }
 }
 
 /// Returns the reference of a ticket issued today with this prefix and number.
-pub(super) fn name(letter: char, number: u32, at: &At<'_>) -> TicketRef {
-    TicketRef { day: at.day, number: format!("{letter}{number:03}") }
+pub(super) fn name(prefix: char, number: u32, at: &QueueContext<'_>) -> TicketRef {
+    TicketRef { day: at.day, number: format!("{prefix}{number:03}") }
 }
 
 /// Returns the number after which a prefix continues following a restore, given its last known number.
 fn gap(last: u32, generation: u64) -> u32 {
     let turn = u32::try_from(generation.saturating_sub(2) % 4).unwrap_or(0);
-    let begins = DAY_USED + turn * APART;
-    if last < begins { begins } else { (last + LEFT_OUT).min(TICKETS_PER_LETTER_MAX) }
+    let begins = DAY_USED + turn * RESTORE_SPACING;
+    if last < begins { begins } else { (last + SKIPPED).min(TICKETS_PER_PREFIX_MAX) }
 }

@@ -2,8 +2,8 @@
 //! reach their final state.
 //!
 //! A ticket is counted once, on the day it was issued, in five tallies: overall, its local hour of issue, its
-//! service, and the window and officer that ended it. Daily tallies are retained for [`DAYS_KEPT`] days and
-//! then folded into monthly ones, which are retained for [`MONTHS_KEPT`] months. Older data is only in the
+//! service, and the window and officer that ended it. Daily tallies are retained for [`RETENTION_DAYS`] days and
+//! then folded into monthly ones, which are retained for [`RETENTION_MONTHS`] months. Older data is only in the
 //! journal.
 //!
 //! Consultations are counted on the day they were recorded, in separate tallies: overall, by service and by
@@ -24,9 +24,9 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The number of days for which daily tallies are retained, enough for the current and the previous month.
-pub const DAYS_KEPT: i32 = 62;
+pub const RETENTION_DAYS: i32 = 62;
 /// The number of months for which monthly tallies are retained, enough to compare this year with the last.
-pub const MONTHS_KEPT: i32 = 25;
+pub const RETENTION_MONTHS: i32 = 25;
 /// The maximum number of distinct services, windows or officers per day. Further ones are counted under
 /// [`OTHERS`].
 pub const KEYS_PER_DAY_MAX: usize = 250;
@@ -69,14 +69,14 @@ pub fn upper_ms(bucket: u16) -> i64 {
 
 /// A histogram of durations.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Spread {
+pub struct Histogram {
     pub count: u32,
     pub sum_ms: u64,
     /// Maps each non-empty bucket to its count.
     pub buckets: BTreeMap<u16, u32>,
 }
 
-impl Spread {
+impl Histogram {
     fn add(&mut self, duration_ms: i64) {
         self.count += 1;
         self.sum_ms += u64::try_from(duration_ms).unwrap_or(0);
@@ -162,8 +162,8 @@ pub struct Tally {
     pub left: u32,
     /// The number of called visitors whose wait was within the norm.
     pub in_norm: u32,
-    pub wait: Spread,
-    pub service: Spread,
+    pub wait: Histogram,
+    pub service: Histogram,
 }
 
 impl Tally {
@@ -275,7 +275,7 @@ fn month_of(day: Date) -> String {
 }
 
 /// Returns the name ranges `[from, to)` of a period's daily and monthly tallies.
-pub(super) fn stretches(from: Date, to: Date) -> [(String, String); 2] {
+pub(super) fn name_ranges(from: Date, to: Date) -> [(String, String); 2] {
     [
         (format!("stats:d:{from}:"), format!("stats:d:{to};")),
         (format!("stats:m:{}:", month_of(from)), format!("stats:m:{};", month_of(to))),
@@ -290,7 +290,7 @@ impl Queue {
             return Err(refuse(FIELD_INVALID).with("to", "not before from"));
         }
         let mut found = Statistics::default();
-        let [days, months] = stretches(from, to);
+        let [days, months] = name_ranges(from, to);
         for (name, tally) in self.tallies.range(days.0..days.1) {
             if let Some((_, what)) = split(name) {
                 found.add(what, tally);

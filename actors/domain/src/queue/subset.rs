@@ -6,7 +6,7 @@ use super::{Root, statistics};
 use jiff::civil::Date;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Share {
+pub enum Subset {
     /// Supports [`super::Queue::desk`] and [`super::Queue::desks`].
     Windows,
     /// Supports [`super::Queue::tickets`].
@@ -25,9 +25,9 @@ pub enum Share {
     Consultations(Date),
 }
 
-impl Share {
+impl Subset {
     /// Returns the ranges `[from, to)` of the part names in this subset.
-    pub fn stretches(self, root: &Root) -> Vec<(String, String)> {
+    pub fn ranges(self, root: &Root) -> Vec<(String, String)> {
         let tickets = || root.day.map(|day| of(&format!("ticket:{day}")));
         match self {
             Self::Windows => vec![of("window")],
@@ -40,7 +40,7 @@ impl Share {
             Self::Slots => vec![of("booking"), of("day")],
             Self::Consultations(day) => vec![of(&format!("consultation:{day}"))],
             Self::Statistics(from, to) if to < from => Vec::new(),
-            Self::Statistics(from, to) => statistics::stretches(from, to).into(),
+            Self::Statistics(from, to) => statistics::name_ranges(from, to).into(),
         }
     }
 }

@@ -4,10 +4,10 @@ use super::{
     CALLS_MAX, Command, Destination, Move, Purpose, Queue, REDIRECTS_MAX, Reply, Ticket, TicketRef,
     TicketState, VisitOutcome,
     bookings::BookingRef,
-    builder::{At, Draft},
-    consultations::Told,
+    builder::{Builder, QueueContext},
+    consultations::NewConsultation,
     day,
-    external::OutsideName,
+    external::ExternalName,
     order, restored,
     types::{Closing, NOTE_MAX},
 };
@@ -35,11 +35,15 @@ pub(super) struct Visitor<'a> {
     pub wait_from_ms: i64,
     /// The visitor's booking. A booked visitor is never turned away, whatever has changed since.
     pub booking: Option<BookingRef>,
-    pub outside: Option<OutsideName>,
+    pub outside: Option<ExternalName>,
 }
 
 impl Queue {
-    pub(super) fn command(&self, command: &Command, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn command(
+        &self,
+        command: &Command,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         match command {
             Command::TakeTicket { purpose, service, category } => {
                 let visitor = Visitor {
@@ -51,7 +55,7 @@ impl Queue {
                     booking: None,
                     outside: None,
                 };
-                self.not_again(&visitor, at)?;
+                self.expect_no_repeat(&visitor, at)?;
                 let mut draft = self.draft(at);
                 let ticket = self.register(&visitor, &mut draft)?;
                 Ok(self.given(ticket, draft))
@@ -77,16 +81,16 @@ impl Queue {
             Command::CancelBooking { booking } => self.cancel_booking(booking, at),
             Command::CheckIn { booking } => self.check_in(booking, at),
             Command::CloseDay => self.close_day(at),
-            Command::Outside(event) => self.take_outside(event, at),
+            Command::Outside(event) => self.take_external(event, at),
             Command::SetNote { ticket, note } => self.set_note(ticket, note, at),
             Command::Consult { window, ticket, service, note } => {
-                self.consult(&Told { window, ticket: ticket.as_ref(), service, note }, at)
+                self.consult(&NewConsultation { window, ticket: ticket.as_ref(), service, note }, at)
             }
         }
     }
 
     /// Refuses a kiosk's request for the same kind of ticket that it has just been given.
-    fn not_again(&self, visitor: &Visitor<'_>, at: &At<'_>) -> Result<(), Refusal> {
+    fn expect_no_repeat(&self, visitor: &Visitor<'_>, at: &QueueContext<'_>) -> Result<(), Refusal> {
         let pause_ms = i64::from(at.settings.kiosk_pause_seconds) * 1_000;
         if pause_ms == 0 || at.context.origin.principal.kind != "kiosk" {
             return Ok(());
@@ -110,12 +114,12 @@ impl Queue {
     pub(super) fn register(
         &self,
         visitor: &Visitor<'_>,
-        draft: &mut Draft<'_>,
+        draft: &mut Builder<'_>,
     ) -> Result<Arc<Ticket>, Refusal> {
         let at = draft.at;
         let (group, weight) = if visitor.booking.is_some() {
             (
-                self.letter(visitor.purpose, visitor.service, at),
+                self.prefix(visitor.purpose, visitor.service, at),
                 self.weight(visitor.category, at).unwrap_or(0),
             )
         } else {
@@ -127,7 +131,7 @@ impl Queue {
         let weight = weight.max(visitor.weight);
         let name = restored::name(group, self.next_number(group, at)?, at);
         let priority = weight > 0;
-        let rank_ms = if priority && mutants::is(Fault::CallUnbounded) {
+        let rank_ms = if priority && mutants::is_active(Fault::CallUnbounded) {
             i64::MIN
         } else {
             visitor.wait_from_ms - at.settings.head_start_ms(weight)
@@ -145,12 +149,12 @@ impl Queue {
             ..Ticket::new(name, visitor.purpose, sequence, at.now_ms)
         };
         let ticket = draft.moved(ticket, Move::Taken, "");
-        self.keep_timers(&ticket, draft);
+        self.ensure_timers(&ticket, draft);
         Ok(ticket)
     }
 
     /// Sets the timers that a new ticket needs.
-    fn keep_timers(&self, ticket: &Ticket, draft: &mut Draft<'_>) {
+    fn ensure_timers(&self, ticket: &Ticket, draft: &mut Builder<'_>) {
         let at = draft.at;
         if self.is_bare() {
             draft.set_timer(day::SWEEP_TIMER, day::next_sweep_ms(at));
@@ -171,13 +175,18 @@ impl Queue {
     }
 
     /// Finishes the decision with the reply to a visitor who got a ticket.
-    pub(super) fn given(&self, ticket: Arc<Ticket>, draft: Draft<'_>) -> Decision<Self> {
+    pub(super) fn given(&self, ticket: Arc<Ticket>, draft: Builder<'_>) -> Decision<Self> {
         let ahead = self.ahead(&ticket, draft.at);
         draft.done(Reply::Given { ticket, ahead })
     }
 
     /// Returns the prefix of the group that serves a visitor. Refuses a service that is not offered.
-    pub(super) fn group(&self, purpose: Purpose, service: &str, at: &At<'_>) -> Result<char, Refusal> {
+    pub(super) fn group(
+        &self,
+        purpose: Purpose,
+        service: &str,
+        at: &QueueContext<'_>,
+    ) -> Result<char, Refusal> {
         if !service.is_empty() {
             let known = at.context.catalogue.service(service);
             let known = known.ok_or_else(|| refuse(SERVICE_UNKNOWN).with("service", service))?;
@@ -185,34 +194,34 @@ impl Queue {
                 return Err(refuse(SERVICE_INACTIVE).with("service", service));
             }
         }
-        Ok(self.letter(purpose, service, at))
+        Ok(self.prefix(purpose, service, at))
     }
 
     /// Returns the prefix of the group that serves a visitor, even if the service was removed after the visit
     /// was booked.
-    pub(super) fn letter(&self, purpose: Purpose, service: &str, at: &At<'_>) -> char {
-        let general = purpose.letter();
+    pub(super) fn prefix(&self, purpose: Purpose, service: &str, at: &QueueContext<'_>) -> char {
+        let general = purpose.prefix();
         // A visitor who wants a status or a result goes to the windows for that purpose, regardless of the
         // service.
         if purpose != Purpose::Apply {
             return general;
         }
         let catalogue = || at.context.catalogue.service(service)?.group.chars().next();
-        let own = at.settings.letter(service).or_else(catalogue).unwrap_or(general);
+        let own = at.settings.prefix(service).or_else(catalogue).unwrap_or(general);
         // A service may have a purpose's prefix from before that was refused, so e.g. the results window
         // would call its visitors. They join those who name no service, if a window serves that group. This
         // waits for the feature level, because older leaders use the old prefix.
-        let moved = level::allows(at.context.level, level::CALENDARS) && Purpose::has_letter(own);
+        let moved = level::allows(at.context.level, level::CALENDARS) && Purpose::has_prefix(own);
         if moved && self.is_served(general, at) { general } else { own }
     }
 
     /// Returns true if some window of the office serves this group.
-    pub(super) fn is_served(&self, group: char, at: &At<'_>) -> bool {
+    pub(super) fn is_served(&self, group: char, at: &QueueContext<'_>) -> bool {
         at.context.directory.windows(&self.id).any(|window| order::serves(window, group))
     }
 
     /// Returns the weight of a priority category, or 0 if none is given.
-    pub(super) fn weight(&self, category: &str, at: &At<'_>) -> Result<u8, Refusal> {
+    pub(super) fn weight(&self, category: &str, at: &QueueContext<'_>) -> Result<u8, Refusal> {
         if category.is_empty() {
             return Ok(0);
         }
@@ -232,17 +241,17 @@ impl Queue {
         Err(refuse(CATEGORY_UNKNOWN).with("category", known.join(", ")))
     }
 
-    pub(super) fn call_next(&self, window: &str, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn call_next(&self, window: &str, at: &QueueContext<'_>) -> Result<Decision<Self>, Refusal> {
         let mut draft = self.draft(at);
         let place = self.ready(window, &mut draft)?;
         let next = self.next_for(place, at.day);
         let next = next.ok_or_else(|| refuse(QUEUE_EMPTY).with("window", window))?;
         let ticket = self.call(next, window, &mut draft);
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
     /// Calls a ticket to a window.
-    pub(super) fn call(&self, ticket: &Ticket, window: &str, draft: &mut Draft<'_>) -> Arc<Ticket> {
+    pub(super) fn call(&self, ticket: &Ticket, window: &str, draft: &mut Builder<'_>) -> Arc<Ticket> {
         let now_ms = draft.at.now_ms;
         let mut ticket = ticket.clone();
         ticket.state = TicketState::Called { window: window.to_owned(), called_ms: now_ms };
@@ -253,7 +262,12 @@ impl Queue {
         draft.moved(ticket, Move::Called, window)
     }
 
-    fn call_number(&self, name: &TicketRef, window: &str, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    fn call_number(
+        &self,
+        name: &TicketRef,
+        window: &str,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let mut draft = self.draft(at);
         self.ready(window, &mut draft)?;
         let ticket = self.ticket_of_today(name, at)?;
@@ -270,10 +284,15 @@ impl Queue {
             return Err(refuse(TICKET_BOUND).with("window", ticket.bound.clone()));
         }
         let ticket = self.call(ticket, window, &mut draft);
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
-    fn call_again(&self, name: &TicketRef, window: &str, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    fn call_again(
+        &self,
+        name: &TicketRef,
+        window: &str,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let mut ticket = self.called_at(name, window, at)?.clone();
         if ticket.calls >= CALLS_MAX {
             return Err(refuse(TICKET_LIMIT).with("calls", format!("at most {CALLS_MAX}")));
@@ -281,14 +300,14 @@ impl Queue {
         ticket.calls += 1;
         let mut draft = self.draft(at);
         let ticket = draft.moved(ticket, Move::CalledAgain, window);
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
     pub(super) fn begin(
         &self,
         name: &TicketRef,
         window: &str,
-        at: &At<'_>,
+        at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let mut ticket = self.called_at(name, window, at)?.clone();
         let TicketState::Called { window: place, called_ms } = &ticket.state else {
@@ -299,7 +318,7 @@ impl Queue {
         ticket.officer = self.officer_at(window, at);
         let mut draft = self.draft(at);
         let ticket = draft.moved(ticket, Move::Begun, window);
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
     pub(super) fn finish(
@@ -307,7 +326,7 @@ impl Queue {
         name: &TicketRef,
         window: &str,
         outcome: VisitOutcome,
-        at: &At<'_>,
+        at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
         let ticket = self.known_ticket(name)?;
@@ -333,7 +352,7 @@ impl Queue {
             TicketState::Finished { window: place.clone(), called_ms, begun_ms, finished_ms: at.now_ms };
         let mut draft = self.draft(at);
         let ticket = draft.moved(ended, what, window);
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
     fn put_off(
@@ -341,27 +360,27 @@ impl Queue {
         name: &TicketRef,
         window: &str,
         minutes: u16,
-        at: &At<'_>,
+        at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let mut ticket = self.called_at(name, window, at)?.clone();
         let longest = at.settings.put_off_minutes_max;
         if !(1..=longest).contains(&minutes) {
             return Err(refuse(FIELD_INVALID).with("minutes", format!("1 to {longest}")));
         }
-        let most = at.settings.put_offs_max;
-        if ticket.put_offs >= most {
-            return Err(refuse(TICKET_LIMIT).with("put_offs", format!("at most {most}")));
+        let max = at.settings.put_offs_max;
+        if ticket.put_offs >= max {
+            return Err(refuse(TICKET_LIMIT).with("put_offs", format!("at most {max}")));
         }
         let until_ms = at.now_ms + i64::from(minutes) * MINUTE_MS;
         ticket.put_offs += 1;
         ticket.calls = 0;
         ticket.state = TicketState::PutOff { until_ms };
         let mut draft = self.draft(at);
-        if !mutants::is(Fault::LoseDeferredTimer) {
+        if !mutants::is_active(Fault::LoseDeferredTimer) {
             draft.due(until_ms);
         }
         let ticket = draft.moved(ticket, Move::PutOff, window);
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
     fn redirect(
@@ -369,7 +388,7 @@ impl Queue {
         name: &TicketRef,
         window: &str,
         to: &Destination,
-        at: &At<'_>,
+        at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
         let mut ticket = self.ticket_of_today(name, at)?.clone();
@@ -409,51 +428,56 @@ impl Queue {
         ticket.state = TicketState::Waiting;
         let mut draft = self.draft(at);
         let ticket = draft.moved(ticket, Move::Redirected, window);
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
-    fn bind(&self, name: &TicketRef, window: &str, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    fn bind(&self, name: &TicketRef, window: &str, at: &QueueContext<'_>) -> Result<Decision<Self>, Refusal> {
         let mut ticket = self.waiting_ticket(name, at)?.clone();
         if !window.is_empty() {
             self.not_closed(window, at)?;
         }
         let mut draft = self.draft(at);
         if ticket.bound == window {
-            return Ok(draft.shown(Arc::new(ticket)));
+            return Ok(draft.reply_ticket(Arc::new(ticket)));
         }
         window.clone_into(&mut ticket.bound);
         let ticket = draft.moved(ticket, Move::Bound, "");
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
-    fn set_note(&self, name: &TicketRef, note: &str, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    fn set_note(
+        &self,
+        name: &TicketRef,
+        note: &str,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         let note = note.trim();
         expect_line("note", note, NOTE_MAX)?;
         let mut ticket = self.waiting_ticket(name, at)?.clone();
         let mut draft = self.draft(at);
         if ticket.note == note {
-            return Ok(draft.shown(Arc::new(ticket)));
+            return Ok(draft.reply_ticket(Arc::new(ticket)));
         }
         note.clone_into(&mut ticket.note);
         let ticket = draft.moved(ticket, Move::Noted, "");
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
     fn return_to_queue(
         &self,
         name: &TicketRef,
         window: &str,
-        at: &At<'_>,
+        at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         let mut ticket = self.called_at(name, window, at)?.clone();
         ticket.state = TicketState::Waiting;
         ticket.calls = 0;
         let mut draft = self.draft(at);
         let ticket = draft.moved(ticket, Move::Returned, window);
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
-    pub(super) fn leave(&self, name: &TicketRef, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn leave(&self, name: &TicketRef, at: &QueueContext<'_>) -> Result<Decision<Self>, Refusal> {
         let ticket = self.known_ticket(name)?;
         let window = match &ticket.state {
             TicketState::Waiting | TicketState::PutOff { .. } => "",
@@ -468,7 +492,7 @@ impl Queue {
         left.state = TicketState::Closed { closed_ms: at.now_ms, why: Closing::Left };
         let mut draft = self.draft(at);
         let ticket = draft.moved(left, Move::Left, window);
-        Ok(draft.shown(ticket))
+        Ok(draft.reply_ticket(ticket))
     }
 
     pub(super) fn known_ticket(&self, ticket: &TicketRef) -> Result<&Ticket, Refusal> {
@@ -477,7 +501,7 @@ impl Queue {
     }
 
     /// Returns a ticket of the current day. Tickets of past days can no longer be called.
-    fn ticket_of_today(&self, name: &TicketRef, at: &At<'_>) -> Result<&Ticket, Refusal> {
+    fn ticket_of_today(&self, name: &TicketRef, at: &QueueContext<'_>) -> Result<&Ticket, Refusal> {
         let ticket = self.known_ticket(name)?;
         if ticket.ticket.day == at.day {
             Ok(ticket)
@@ -487,7 +511,7 @@ impl Queue {
     }
 
     /// Returns a ticket that is waiting or deferred.
-    fn waiting_ticket(&self, name: &TicketRef, at: &At<'_>) -> Result<&Ticket, Refusal> {
+    fn waiting_ticket(&self, name: &TicketRef, at: &QueueContext<'_>) -> Result<&Ticket, Refusal> {
         let ticket = self.ticket_of_today(name, at)?;
         match &ticket.state {
             TicketState::Waiting | TicketState::PutOff { .. } => Ok(ticket),
@@ -499,7 +523,7 @@ impl Queue {
     }
 
     /// Returns a ticket that this window has called but not begun to serve.
-    fn called_at(&self, name: &TicketRef, window: &str, at: &At<'_>) -> Result<&Ticket, Refusal> {
+    fn called_at(&self, name: &TicketRef, window: &str, at: &QueueContext<'_>) -> Result<&Ticket, Refusal> {
         self.known_window(window, at)?;
         let ticket = self.ticket_of_today(name, at)?;
         match &ticket.state {

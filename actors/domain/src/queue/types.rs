@@ -10,12 +10,12 @@ use super::{
     bookings::{Booking, BookingRef},
     consultations::Consultation,
     day::DayEnd,
-    external::{OutsideEvent, OutsideHappened, OutsideName, Seen},
+    external::{ExternalEvent, ExternalEventKind, ExternalName, SeenEvent},
     numbers::Numbers,
-    officers::Work,
+    officers::CaseAssignment,
     statistics::{Counted, Tally},
     v1::TicketV1,
-    windows::Desk,
+    windows::WindowRecord,
 };
 use crate::{
     command::{BOOKING, CONNECTOR, HALL, NODE, OPERATOR, WINDOW, begins, completes, rows},
@@ -27,7 +27,7 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The maximum tickets per prefix and day. Three digits are announced and displayed (R-Q3).
-pub const TICKETS_PER_LETTER_MAX: u32 = 999;
+pub const TICKETS_PER_PREFIX_MAX: u32 = 999;
 /// The maximum number of cases opened from one ticket. A visitor with more takes another.
 pub const CASES_PER_TICKET_MAX: usize = 16;
 /// The maximum number of past tickets removed per sweep, to keep its commit well below 256 KiB.
@@ -77,7 +77,7 @@ impl Purpose {
     }
 
     /// Returns the prefix of a ticket without a service. All prefixes are Russian letters.
-    pub const fn letter(self) -> char {
+    pub const fn prefix(self) -> char {
         match self {
             Self::Apply => 'У',
             Self::AskStatus => 'С',
@@ -87,12 +87,12 @@ impl Purpose {
     }
 
     /// The validation message for a service group that uses a purpose's prefix.
-    pub const OTHER_LETTERS: &str = "another letter than У, С, Р, П: tickets without a service have these";
+    pub const OTHER_PREFIXES: &str = "another letter than У, С, Р, П: tickets without a service have these";
 
     /// Returns true if the prefix is reserved for a purpose. A service may not use it, or its visitors and
     /// the purpose's would be called to each other's windows.
-    pub fn has_letter(letter: char) -> bool {
-        Self::ALL.iter().any(|purpose| purpose.letter() == letter)
+    pub fn has_prefix(prefix: char) -> bool {
+        Self::ALL.iter().any(|purpose| purpose.prefix() == prefix)
     }
 }
 
@@ -199,7 +199,7 @@ pub enum Command {
     /// Ends the office's day early and closes the remaining tickets.
     CloseDay,
     /// Applies an event of an external queue system (R-Q13), once per id.
-    Outside(OutsideEvent),
+    Outside(ExternalEvent),
     /// Sets a note for staff about a waiting visitor. An empty note removes it.
     SetNote {
         ticket: TicketRef,
@@ -240,7 +240,7 @@ rows! { Command {
     Self::CheckIn { .. } => completes(&["/okno.v1.QueueService/CheckIn"], HALL),
     Self::CloseDay => completes(&["/okno.v1.QueueService/CloseDay"], OPERATOR),
     // Only the registration of a new visitor counts as new work.
-    Self::Outside(OutsideEvent { happened: OutsideHappened::Registered { .. }, .. }) =>
+    Self::Outside(ExternalEvent { happened: ExternalEventKind::Registered { .. }, .. }) =>
         begins(&["/okno.v1.QueueService/TellOutsideEvent"], CONNECTOR),
     Self::Outside(_) => completes(&["/okno.v1.QueueService/TellOutsideEvent"], CONNECTOR),
     Self::SetNote { .. } => completes(&["/okno.v1.QueueService/SetTicketNote"], WINDOW).since(4),
@@ -331,7 +331,7 @@ pub struct Ticket {
     /// The caller that requested the ticket, as `kind/id`.
     pub taken_by: String,
     pub booking: Option<BookingRef>,
-    pub outside: Option<OutsideName>,
+    pub outside: Option<ExternalName>,
     /// The ids of the cases opened from the ticket.
     pub cases: Vec<String>,
     /// A note for staff only. It is not shown in the hall or sent to external systems.
@@ -457,7 +457,7 @@ impl Ticket {
     }
 
     /// Returns the prefix of the ticket's number.
-    pub fn letter(&self) -> char {
+    pub fn prefix(&self) -> char {
         self.ticket.number.chars().next().unwrap_or('?')
     }
 
@@ -550,10 +550,10 @@ pub enum Event {
         tickets: Vec<TicketRef>,
     },
     Moved(Box<Moved>),
-    WindowChanged(Arc<Desk>),
+    WindowChanged(Arc<WindowRecord>),
     BookingChanged(Arc<Booking>),
-    OutsideTaken(Arc<Seen>),
-    CaseGiven(Arc<Work>),
+    OutsideTaken(Arc<SeenEvent>),
+    CaseGiven(Arc<CaseAssignment>),
     CaseLeft {
         case: String,
     },
@@ -600,7 +600,7 @@ pub enum Reply {
         ahead: u32,
     },
     Shown(Arc<Ticket>),
-    Window(Arc<Desk>),
+    Window(Arc<WindowRecord>),
     Booking(Arc<Booking>),
     /// The day was ended. `left` tickets remain for the timer to close.
     DayClosed {
@@ -684,11 +684,11 @@ pub enum Part {
     Ticket(Arc<TicketV1>),
     Board(Arc<BoardEntry>),
     Tally(Arc<Tally>),
-    Seen(Arc<Seen>),
-    Work(Arc<Work>),
+    Seen(Arc<SeenEvent>),
+    Work(Arc<CaseAssignment>),
     Day(Arc<DayEnd>),
     Visit(Arc<Ticket>),
-    Window(Arc<Desk>),
+    Window(Arc<WindowRecord>),
     Booking(Arc<Booking>),
     Consultation(Arc<Consultation>),
 }

@@ -7,7 +7,7 @@
 
 use super::{
     Due, Event, Move, Moved, Queue, Reply, TicketState,
-    builder::{At, Draft},
+    builder::{Builder, QueueContext},
 };
 use crate::{
     directory::Window,
@@ -26,7 +26,7 @@ use std::sync::Arc;
 const CALLS_BY_LOAD_MAX: usize = 8;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum DeskState {
+pub enum WindowState {
     Open,
     /// The window is on a break. After `until_ms`, the next call reopens it.
     Break {
@@ -47,12 +47,12 @@ pub struct Unattended {
 
 /// The state of a window on one day.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Desk {
+pub struct WindowRecord {
     pub window: String,
     /// The day on which the window was last opened, closed or called from. A record of another day is
     /// ignored.
     pub day: Date,
-    pub state: DeskState,
+    pub state: WindowState,
     pub changed_ms: i64,
     /// The officer who works at the window. Empty if unknown.
     pub officer: String,
@@ -62,7 +62,7 @@ pub struct Desk {
     pub leased: bool,
 }
 
-impl Desk {
+impl WindowRecord {
     pub fn part_name(&self) -> String {
         format!("window:{}", self.window)
     }
@@ -71,16 +71,16 @@ impl Desk {
     pub const fn name(&self) -> &'static str {
         match (self.unattended, self.state) {
             (Some(_), _) => "unattended",
-            (None, DeskState::Open) => "open",
-            (None, DeskState::Break { .. }) => "break",
-            (None, DeskState::Closed) => "closed",
+            (None, WindowState::Open) => "open",
+            (None, WindowState::Break { .. }) => "break",
+            (None, WindowState::Closed) => "closed",
         }
     }
 }
 
 impl Queue {
-    pub(super) fn put_desk(&mut self, desk: Arc<Desk>) {
-        let grace = |desk: &Desk| {
+    pub(super) fn put_desk(&mut self, desk: Arc<WindowRecord>) {
+        let grace = |desk: &WindowRecord| {
             let waits = desk.unattended.filter(|unattended| !unattended.over)?;
             Some((waits.until_ms, Due::Grace(desk.window.clone())))
         };
@@ -92,7 +92,7 @@ impl Queue {
     }
 
     /// Returns the window's record for this day, if there is one.
-    fn desk_of(&self, window: &str, day: Date) -> Option<&Desk> {
+    fn desk_of(&self, window: &str, day: Date) -> Option<&WindowRecord> {
         self.desk(window).filter(|desk| desk.day == day)
     }
 
@@ -100,21 +100,23 @@ impl Queue {
     /// for it.
     pub(super) fn works(&self, window: &str, day: Date) -> bool {
         self.desk_of(window, day).is_some_and(|desk| {
-            desk.state != DeskState::Closed && desk.unattended.is_none_or(|unattended| !unattended.over)
+            desk.state != WindowState::Closed && desk.unattended.is_none_or(|unattended| !unattended.over)
         })
     }
 
     /// Refuses a window that is unknown or closed, so that nobody is sent to it.
-    pub(super) fn not_closed(&self, window: &str, at: &At<'_>) -> Result<(), Refusal> {
+    pub(super) fn not_closed(&self, window: &str, at: &QueueContext<'_>) -> Result<(), Refusal> {
         self.known_window(window, at)?;
         match self.desk_of(window, at.day) {
-            Some(Desk { state: DeskState::Closed, .. }) => Err(refuse(WINDOW_CLOSED).with("window", window)),
+            Some(WindowRecord { state: WindowState::Closed, .. }) => {
+                Err(refuse(WINDOW_CLOSED).with("window", window))
+            }
             _ => Ok(()),
         }
     }
 
     /// Returns the officer at a window: the calling operator, or else whoever opened it.
-    pub(super) fn officer_at(&self, window: &str, at: &At<'_>) -> String {
+    pub(super) fn officer_at(&self, window: &str, at: &QueueContext<'_>) -> String {
         let principal = &at.context.origin.principal;
         match principal.kind.as_str() {
             "operator" => principal.id.clone(),
@@ -124,7 +126,7 @@ impl Queue {
 
     /// Checks that a window can call: it must be known, free, open and attended. Opens it if it was not
     /// opened today or its break is over.
-    pub(super) fn ready<'a>(&self, window: &str, draft: &mut Draft<'a>) -> Result<&'a Window, Refusal> {
+    pub(super) fn ready<'a>(&self, window: &str, draft: &mut Builder<'a>) -> Result<&'a Window, Refusal> {
         let at = draft.at;
         let place = self.known_window(window, at)?;
         self.free(window, at)?;
@@ -134,15 +136,15 @@ impl Queue {
         }
         let officer = self.officer_at(window, at);
         match desk.filter(|desk| desk.day == at.day) {
-            Some(Desk { state: DeskState::Closed, .. }) => {
+            Some(WindowRecord { state: WindowState::Closed, .. }) => {
                 return Err(refuse(WINDOW_CLOSED).with("window", window));
             }
-            Some(Desk { state: DeskState::Break { until_ms }, .. }) if *until_ms > at.now_ms => {
+            Some(WindowRecord { state: WindowState::Break { until_ms }, .. }) if *until_ms > at.now_ms => {
                 return Err(refuse(WINDOW_ON_BREAK).with("until_ms", until_ms.to_string()));
             }
-            Some(desk) if desk.state == DeskState::Open && desk.officer == officer => {}
+            Some(desk) if desk.state == WindowState::Open && desk.officer == officer => {}
             Some(_) | None => {
-                let opened = Arc::new(self.desk_in(window, DeskState::Open, at));
+                let opened = Arc::new(self.desk_in(window, WindowState::Open, at));
                 draft.events.push(Event::WindowChanged(opened));
             }
         }
@@ -150,7 +152,7 @@ impl Queue {
     }
 
     /// Refuses a window that holds a ticket.
-    fn free(&self, window: &str, at: &At<'_>) -> Result<(), Refusal> {
+    fn free(&self, window: &str, at: &QueueContext<'_>) -> Result<(), Refusal> {
         self.held_by(window, at.day).map_or(Ok(()), |held| {
             Err(refuse(WINDOW_BUSY)
                 .with("ticket", held.ticket.number.clone())
@@ -159,8 +161,8 @@ impl Queue {
     }
 
     /// Returns the window's record with a new state and unchanged attendance.
-    fn desk_in(&self, window: &str, state: DeskState, at: &At<'_>) -> Desk {
-        Desk {
+    fn desk_in(&self, window: &str, state: WindowState, at: &QueueContext<'_>) -> WindowRecord {
+        WindowRecord {
             window: window.to_owned(),
             day: at.day,
             state,
@@ -171,11 +173,11 @@ impl Queue {
         }
     }
 
-    fn set_desk(&self, desk: Desk, at: &At<'_>) -> Decision<Self> {
+    fn set_desk(&self, desk: WindowRecord, at: &QueueContext<'_>) -> Decision<Self> {
         let mut draft = self.draft(at);
         match self.desks.get(&desk.window) {
             // A repeated command changes nothing, including the time of the last change.
-            Some(known) if Desk { changed_ms: known.changed_ms, ..desk.clone() } == **known => {
+            Some(known) if WindowRecord { changed_ms: known.changed_ms, ..desk.clone() } == **known => {
                 draft.done(Reply::Window(Arc::clone(known)))
             }
             _ => {
@@ -186,25 +188,29 @@ impl Queue {
         }
     }
 
-    pub(super) fn open_window(&self, window: &str, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn open_window(&self, window: &str, at: &QueueContext<'_>) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
         // Opening also marks the window as attended, since a workstation that was removed from the directory
         // would never report back.
-        let desk = Desk { unattended: None, ..self.desk_in(window, DeskState::Open, at) };
+        let desk = WindowRecord { unattended: None, ..self.desk_in(window, WindowState::Open, at) };
         Ok(self.set_desk(desk, at))
     }
 
-    pub(super) fn close_window(&self, window: &str, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn close_window(
+        &self,
+        window: &str,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
         self.free(window, at)?;
-        Ok(self.set_desk(self.desk_in(window, DeskState::Closed, at), at))
+        Ok(self.set_desk(self.desk_in(window, WindowState::Closed, at), at))
     }
 
     pub(super) fn start_break(
         &self,
         window: &str,
         minutes: u16,
-        at: &At<'_>,
+        at: &QueueContext<'_>,
     ) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
         let longest = at.settings.break_minutes_max;
@@ -214,19 +220,24 @@ impl Queue {
         self.free(window, at)?;
         self.not_closed(window, at)?;
         let until_ms = at.now_ms + i64::from(minutes) * MINUTE_MS;
-        Ok(self.set_desk(self.desk_in(window, DeskState::Break { until_ms }, at), at))
+        Ok(self.set_desk(self.desk_in(window, WindowState::Break { until_ms }, at), at))
     }
 
     /// Records that the window's workstation is lost. A called visitor stays for the grace period and then
     /// returns to the head of the queue, while a visitor being served stays. A repeated report does not
     /// restart the grace period.
-    pub(super) fn unattended(&self, window: &str, term: u64, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn unattended(
+        &self,
+        window: &str,
+        term: u64,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
-        of_this_term(term, at)?;
+        expect_term(term, at)?;
         let mut draft = self.draft(at);
         let mut desk = self.desk_or_new(window, at);
         let leased = std::mem::take(&mut desk.leased);
-        let receives = desk.day == at.day && desk.state != DeskState::Closed;
+        let receives = desk.day == at.day && desk.state != WindowState::Closed;
         let lost = desk.unattended.is_none() && (receives || self.held_by(window, at.day).is_some());
         if !lost && !leased {
             return Ok(draft.done(Reply::Window(Arc::new(desk))));
@@ -244,9 +255,14 @@ impl Queue {
 
     /// Records that the window's workstation is present or back. Within the grace period its visitor is still
     /// there; after it, the window is free.
-    pub(super) fn attended(&self, window: &str, term: u64, at: &At<'_>) -> Result<Decision<Self>, Refusal> {
+    pub(super) fn attended(
+        &self,
+        window: &str,
+        term: u64,
+        at: &QueueContext<'_>,
+    ) -> Result<Decision<Self>, Refusal> {
         self.known_window(window, at)?;
-        of_this_term(term, at)?;
+        expect_term(term, at)?;
         let mut draft = self.draft(at);
         let mut desk = self.desk_or_new(window, at);
         let missed = desk.unattended.take().is_some();
@@ -257,15 +273,15 @@ impl Queue {
         Ok(draft.done(Reply::Window(Arc::new(desk))))
     }
 
-    fn desk_or_new(&self, window: &str, at: &At<'_>) -> Desk {
+    fn desk_or_new(&self, window: &str, at: &QueueContext<'_>) -> WindowRecord {
         // A window that holds a legacy ticket may have no record, and is treated as open. Any other is
         // treated as closed yesterday, so its first call opens it.
         let works = self.held_by(window, at.day).is_some();
         let yesterday = || at.day.yesterday().unwrap_or(at.day);
-        self.desk(window).cloned().unwrap_or_else(|| Desk {
+        self.desk(window).cloned().unwrap_or_else(|| WindowRecord {
             window: window.to_owned(),
             day: if works { at.day } else { yesterday() },
-            state: if works { DeskState::Open } else { DeskState::Closed },
+            state: if works { WindowState::Open } else { WindowState::Closed },
             changed_ms: at.now_ms,
             officer: String::new(),
             unattended: None,
@@ -274,7 +290,7 @@ impl Queue {
     }
 
     /// Ends a window's grace period, and returns its called visitor to the head of the queue.
-    pub(super) fn grace_over(&self, window: &str, draft: &mut Draft<'_>) {
+    pub(super) fn grace_over(&self, window: &str, draft: &mut Builder<'_>) {
         let Some(desk) = self.desk(window) else { return };
         let mut desk = desk.clone();
         if let Some(unattended) = &mut desk.unattended {
@@ -295,7 +311,11 @@ impl Queue {
 
     /// If the office enables automatic calls, gives free windows their next visitors in the same commit. The
     /// window that has served the fewest today goes first.
-    pub(super) fn with_calls_by_load(&self, mut decision: Decision<Self>, at: &At<'_>) -> Decision<Self> {
+    pub(super) fn with_calls_by_load(
+        &self,
+        mut decision: Decision<Self>,
+        at: &QueueContext<'_>,
+    ) -> Decision<Self> {
         if !at.settings.auto_call || !self.may_call_by_load(&decision.events, at) {
             return decision;
         }
@@ -316,7 +336,7 @@ impl Queue {
 
     /// Returns true if a visitor may be waiting and a window may be free after these events. This cheap check
     /// spares most commands in a busy hall from copying the queue.
-    fn may_call_by_load(&self, events: &[Event], at: &At<'_>) -> bool {
+    fn may_call_by_load(&self, events: &[Event], at: &QueueContext<'_>) -> bool {
         let moved = |event: &Event, that: fn(&Moved) -> bool| match event {
             Event::Moved(moved) => that(moved),
             _ => false,
@@ -333,11 +353,11 @@ impl Queue {
     }
 
     /// Returns true if the window is ready for a visitor. An expired break counts as ended.
-    fn is_free(&self, desk: &Desk, at: &At<'_>) -> bool {
+    fn is_free(&self, desk: &WindowRecord, at: &QueueContext<'_>) -> bool {
         let receives = match desk.state {
-            DeskState::Open => true,
-            DeskState::Break { until_ms } => until_ms <= at.now_ms,
-            DeskState::Closed => false,
+            WindowState::Open => true,
+            WindowState::Break { until_ms } => until_ms <= at.now_ms,
+            WindowState::Closed => false,
         };
         receives
             && desk.day == at.day
@@ -345,8 +365,8 @@ impl Queue {
             && self.held_by(&desk.window, at.day).is_none()
     }
 
-    fn call_by_load(&self, at: &At<'_>) -> Option<Vec<Event>> {
-        let visits = |desk: &Desk| {
+    fn call_by_load(&self, at: &QueueContext<'_>) -> Option<Vec<Event>> {
+        let visits = |desk: &WindowRecord| {
             self.tally(at.day, &format!("window:{}", desk.window)).map_or(0, |tally| tally.visits)
         };
         let mut free: Vec<_> = self
@@ -366,8 +386,9 @@ impl Queue {
             called.at_head = false;
             called.called_first_ms.get_or_insert(at.now_ms);
             called.officer.clone_from(&desk.officer);
-            if desk.state != DeskState::Open {
-                let goes_on = Desk { state: DeskState::Open, changed_ms: at.now_ms, ..(**desk).clone() };
+            if desk.state != WindowState::Open {
+                let goes_on =
+                    WindowRecord { state: WindowState::Open, changed_ms: at.now_ms, ..(**desk).clone() };
                 draft.events.push(Event::WindowChanged(Arc::new(goes_on)));
             }
             draft.moved(called, Move::Called, &desk.window);
@@ -378,7 +399,7 @@ impl Queue {
 
 /// Refuses an attendance report from a former leader. If it was paused, it has missed workstations'
 /// heartbeats and considers some lost that the new leader knows are present.
-fn of_this_term(term: u64, at: &At<'_>) -> Result<(), Refusal> {
+fn expect_term(term: u64, at: &QueueContext<'_>) -> Result<(), Refusal> {
     let own = at.context.fence.term;
     if term == own {
         return Ok(());

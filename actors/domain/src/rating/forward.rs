@@ -7,7 +7,7 @@ use crate::{
     entity::{Context, Decision, EntityRef, Kind, Refusal, Send, TimerChange},
     exchange::{BodyRef, ChannelRequest, Content, LINE_MAX, Outcome, hex, sha256},
     message::Message,
-    register::{quietly, unexpected},
+    register::{decision_of, unexpected},
     time::{HOUR_MS, MINUTE_MS, local_date, year_over_ms},
 };
 use serde::{Deserialize, Serialize};
@@ -23,14 +23,14 @@ const PAUSE_MS: (i64, i64) = (MINUTE_MS / 12, 6 * HOUR_MS);
 const RECEIVED_MAX: usize = 64;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Sort {
+pub enum ParcelKind {
     /// The scores.
     Rates,
     /// The applicant's telephone number, to which the state sends its own survey.
     Survey,
 }
 
-impl Sort {
+impl ParcelKind {
     /// Returns the request kind used in the channel.
     pub const fn kind(self) -> &'static str {
         match self {
@@ -46,7 +46,7 @@ impl Sort {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Fate {
+pub enum ParcelStatus {
     /// The parcel is waiting to be sent. Holds the reason: a channel's reason code, or what the rules lack.
     Waiting(String),
     /// The parcel is at the channel with this code.
@@ -56,7 +56,7 @@ pub enum Fate {
     Failed(String),
 }
 
-impl Fate {
+impl ParcelStatus {
     pub(super) const fn is_open(&self) -> bool {
         matches!(self, Self::Waiting(_) | Self::Sending(_))
     }
@@ -64,8 +64,8 @@ impl Fate {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Parcel {
-    pub sort: Sort,
-    pub fate: Fate,
+    pub sort: ParcelKind,
+    pub fate: ParcelStatus,
     /// The request body, which the rating entity stores when it is first sent.
     pub body: Option<BodyRef>,
     /// The response bodies, which the channel stores.
@@ -74,8 +74,13 @@ pub struct Parcel {
 
 impl Parcel {
     pub(super) fn all_of(given: &Given) -> Vec<Self> {
-        let sorts = [Some(Sort::Rates), (!given.phone.is_empty()).then_some(Sort::Survey)];
-        let new = |sort| Self { sort, fate: Fate::Waiting(String::new()), body: None, received: Vec::new() };
+        let sorts = [Some(ParcelKind::Rates), (!given.phone.is_empty()).then_some(ParcelKind::Survey)];
+        let new = |sort| Self {
+            sort,
+            fate: ParcelStatus::Waiting(String::new()),
+            body: None,
+            received: Vec::new(),
+        };
         sorts.into_iter().flatten().map(new).collect()
     }
 }
@@ -91,13 +96,13 @@ pub(super) fn offset(office: &str, context: &Context<'_>) -> i32 {
 
 impl Mark {
     /// Returns a parcel's external id. It is a hash, because the case id would reveal the receipt's code.
-    fn outside_id(&self, sort: Sort) -> String {
+    fn outside_id(&self, sort: ParcelKind) -> String {
         let digest = hex(&sha256(format!("okno/mark/1/{}", self.id).as_bytes()));
         format!("m{}-{}", &digest[..24], sort.number())
     }
 
     /// Builds a parcel's body. Returns `None` if the rules lack the office or the service.
-    fn body(&self, sort: Sort, given: &Given, rules: &Rules, offset: i32) -> Option<Content> {
+    fn body(&self, sort: ParcelKind, given: &Given, rules: &Rules, offset: i32) -> Option<Content> {
         let (office, service) =
             (rules.offices.get(&given.about.office)?, rules.services.get(&given.about.service)?);
         let received_ms = given.about.issued_ms.unwrap_or(given.about.accepted_ms);
@@ -113,11 +118,11 @@ impl Mark {
             body["procedure"] = json!(service.procedure);
         }
         match sort {
-            Sort::Survey => body["mobile"] = json!(given.phone.trim_start_matches('+')),
-            Sort::Rates => {
-                let rate = |(criterion, mark): (&&str, u8)| {
+            ParcelKind::Survey => body["mobile"] = json!(given.phone.trim_start_matches('+')),
+            ParcelKind::Rates => {
+                let rate = |(criterion, score): (&&str, u8)| {
                     let indicator = rules.indicators.get(*criterion)?;
-                    let value = indicator.values.get(usize::from(mark).checked_sub(1)?)?;
+                    let value = indicator.values.get(usize::from(score).checked_sub(1)?)?;
                     Some(json!({ "indicator_id": indicator.id.to_string(), "value_id": value.to_string() }))
                 };
                 body["rates"] = Value::Array(CRITERIA.iter().zip(given.marks).filter_map(rate).collect());
@@ -132,8 +137,10 @@ impl Mark {
     pub(super) fn round(&self, given: &Given, context: &Context<'_>) -> Decision<Self> {
         let mut passed = Passed { parcels: self.root.parcels.clone(), bodies: Vec::new() };
         let mut sends = Vec::new();
-        let rules = context.catalogue.mark_rules().filter(|rules| !rules.channel.is_empty());
-        for parcel in passed.parcels.iter_mut().filter(|parcel| matches!(parcel.fate, Fate::Waiting(_))) {
+        let rules = context.catalogue.rating_rules().filter(|rules| !rules.channel.is_empty());
+        for parcel in
+            passed.parcels.iter_mut().filter(|parcel| matches!(parcel.fate, ParcelStatus::Waiting(_)))
+        {
             let offset = offset(&given.about.office, context);
             if parcel.body.is_none()
                 && let Some(content) = rules.and_then(|rules| self.body(parcel.sort, given, rules, offset))
@@ -142,7 +149,8 @@ impl Mark {
                 passed.bodies.push((parcel.sort.number(), content));
             }
             let (Some(rules), Some(body)) = (rules, parcel.body.clone()) else {
-                parcel.fate = Fate::Waiting("the rules lack its office, its service or a channel".to_owned());
+                parcel.fate =
+                    ParcelStatus::Waiting("the rules lack its office, its service or a channel".to_owned());
                 continue;
             };
             let request = ChannelRequest {
@@ -157,7 +165,7 @@ impl Mark {
             };
             let target = EntityRef { kind: Kind::Channel, id: rules.channel.clone() };
             sends.push(Send { target, message: Message::ChannelRequest(Box::new(request)) });
-            parcel.fate = Fate::Sending(rules.channel.clone());
+            parcel.fate = ParcelStatus::Sending(rules.channel.clone());
         }
         Decision { sends, ..Self::settled(passed, given, context) }
     }
@@ -165,7 +173,7 @@ impl Mark {
     /// Returns the decision that stores the parcels' new state and sets the next timer.
     fn settled(passed: Passed, given: &Given, context: &Context<'_>) -> Decision<Self> {
         let now_ms = context.now_ms;
-        let timer = if passed.parcels.iter().any(|parcel| matches!(parcel.fate, Fate::Waiting(_))) {
+        let timer = if passed.parcels.iter().any(|parcel| matches!(parcel.fate, ParcelStatus::Waiting(_))) {
             Some(wake(now_ms + (now_ms - given.at_ms).clamp(PAUSE_MS.0, PAUSE_MS.1)))
         } else if passed.parcels.iter().any(|parcel| parcel.fate.is_open()) {
             None
@@ -173,10 +181,10 @@ impl Mark {
             let due_ms = year_over_ms(now_ms, offset(&given.about.office, context));
             Some(TimerChange::Set { name: FORGET.to_owned(), due_ms })
         };
-        Decision { timers: Vec::from_iter(timer), ..quietly(vec![Event::Passed(passed)], Reply::None) }
+        Decision { timers: Vec::from_iter(timer), ..decision_of(vec![Event::Passed(passed)], Reply::None) }
     }
 
-    pub(super) fn take_word(
+    pub(super) fn take_channel_message(
         &self,
         source: &EntityRef,
         message: &Message,
@@ -186,23 +194,25 @@ impl Mark {
         let (id, fate, received) = match message {
             Message::ChannelAnswer(answer) => {
                 let fate = match &answer.outcome {
-                    Outcome::Answered => Fate::Passed,
+                    Outcome::Answered => ParcelStatus::Passed,
                     Outcome::Rejected { reason } | Outcome::Discarded { reason } => {
-                        Fate::Failed(line(reason))
+                        ParcelStatus::Failed(line(reason))
                     }
-                    outcome => Fate::Waiting(outcome.name().to_owned()),
+                    outcome => ParcelStatus::Waiting(outcome.name().to_owned()),
                 };
                 (&answer.id, fate, answer.body.iter().chain(&answer.others).cloned().collect())
             }
             Message::Refused { reason, of } => match of.as_ref() {
-                Message::ChannelRequest(request) => (&request.id, Fate::Waiting(line(reason)), Vec::new()),
-                _ => return Ok(quietly(Vec::new(), Reply::None)),
+                Message::ChannelRequest(request) => {
+                    (&request.id, ParcelStatus::Waiting(line(reason)), Vec::new())
+                }
+                _ => return Ok(decision_of(Vec::new(), Reply::None)),
             },
-            Message::BodiesForgotten { .. } => return Ok(quietly(Vec::new(), Reply::None)),
+            Message::BodiesForgotten { .. } => return Ok(decision_of(Vec::new(), Reply::None)),
             _ => return Err(unexpected(source, message)),
         };
         let mut parcels = self.root.parcels.clone();
-        let sent = Fate::Sending(source.id.clone());
+        let sent = ParcelStatus::Sending(source.id.clone());
         let parcel =
             parcels.iter_mut().find(|parcel| parcel.fate == sent && self.outside_id(parcel.sort) == *id);
         let (Some(parcel), Some(given)) = (parcel, &self.root.given) else {
@@ -218,6 +228,6 @@ impl Mark {
         let elsewhere = by_holder(self.root.parcels.iter().flat_map(|parcel| &parcel.received));
         let forget = |(target, numbers)| Send { target, message: Message::ForgetBodies { numbers } };
         let sends = elsewhere.into_iter().map(forget).collect();
-        Decision { sends, ..quietly(vec![Event::Forgotten], Reply::None) }
+        Decision { sends, ..decision_of(vec![Event::Forgotten], Reply::None) }
     }
 }

@@ -15,7 +15,7 @@
 mod forward;
 pub mod rules;
 
-pub use forward::{Fate, Parcel, Sort};
+pub use forward::{Parcel, ParcelKind, ParcelStatus};
 pub use rules::Rules;
 
 use crate::{
@@ -23,13 +23,14 @@ use crate::{
     case::{Case, State},
     command::{begins, rows},
     entity::{
-        Context, Decision, Entity, EntityRef, EventMeta, Input, Kept, Kind, PartName, Principal, Refusal, Row,
+        BodyWrite, Context, Decision, Entity, EntityRef, EventMeta, Input, Kind, PartName, Principal,
+        Refusal, Row,
     },
     exchange::Content,
     level,
     message::Message,
     refusal::{MARK_EARLY, MARK_GIVEN, MARK_OFFICE_FOREIGN, TIMER_UNKNOWN, refuse},
-    register::{quietly, wrong},
+    register::{decision_of, invalid_field},
     rows::Table,
     time::local_date,
 };
@@ -37,15 +38,15 @@ use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The rating criteria of Decree 1284, in the order of [`Marks`].
+/// The rating criteria of Decree 1284, in the order of [`Scores`].
 pub const CRITERIA: [&str; 5] = ["time", "queue", "staff", "comfort", "information"];
 
 /// A score from 1 to 5 for each of [`CRITERIA`], or 0 if a region's own rating system did not ask about it.
-pub type Marks = [u8; 5];
+pub type Scores = [u8; 5];
 
 /// The details of the rated case. The node that receives a rating reads them from the case.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct About {
+pub struct RatedCase {
     pub office: String,
     pub service: String,
     /// The officer who worked on the case. Empty if unknown.
@@ -55,7 +56,7 @@ pub struct About {
     pub issued_ms: Option<i64>,
 }
 
-impl About {
+impl RatedCase {
     /// Reads the details from a case. Returns `None` if it was never accepted.
     pub fn of(case: &Case) -> Option<Self> {
         let head = case.head();
@@ -71,8 +72,8 @@ impl About {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Given {
-    pub about: About,
-    pub marks: Marks,
+    pub about: RatedCase,
+    pub marks: Scores,
     /// The telephone number for the state's survey, as `+79000000000`. Empty if the applicant declined.
     pub phone: String,
     pub at_ms: i64,
@@ -97,9 +98,9 @@ pub struct Root {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
     /// Gives a rating. `phone` is the number as typed.
-    Give { about: Box<About>, marks: Marks, phone: String },
+    Give { about: Box<RatedCase>, marks: Scores, phone: String },
     /// Imports a rating from the region's own system. `answers` maps its questions to its answers.
-    Bring { about: Box<About>, answers: BTreeMap<String, String>, phone: String },
+    Bring { about: Box<RatedCase>, answers: BTreeMap<String, String>, phone: String },
 }
 
 // No certificate kind used by officers is allowed here.
@@ -145,8 +146,8 @@ pub enum Part {}
 
 /// The status of forwarding a rating to the monitoring system. The numbers are part of stored keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Standing {
-    KeptOnly = 0,
+pub enum ForwardStatus {
+    LocalOnly = 0,
     Waiting = 1,
     Passed = 2,
     Failed = 3,
@@ -154,13 +155,13 @@ pub enum Standing {
 
 /// The data in a [`Table::MarkByDay`] key. It is enough to build a summary without loading entities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Listed<'a> {
-    pub marks: Marks,
-    pub standing: Standing,
+pub struct RatingRow<'a> {
+    pub marks: Scores,
+    pub status: ForwardStatus,
     pub service: &'a str,
 }
 
-impl<'a> Listed<'a> {
+impl<'a> RatingRow<'a> {
     /// Returns the key prefix of an office's ratings of one day.
     pub fn prefix(office: &str, on: Date) -> Vec<u8> {
         crate::rows::complaint_prefix(office, on)
@@ -169,11 +170,12 @@ impl<'a> Listed<'a> {
     /// Decodes a key of this office. Returns `None` if it is malformed.
     pub fn read(office: &str, key: &'a [u8]) -> Option<Self> {
         let (marks, rest) = key.get(office.len() + 5..)?.split_first_chunk()?;
-        let (standing, service) = rest.split_first()?;
-        let all = [Standing::KeptOnly, Standing::Waiting, Standing::Passed, Standing::Failed];
+        let (status, service) = rest.split_first()?;
+        let all =
+            [ForwardStatus::LocalOnly, ForwardStatus::Waiting, ForwardStatus::Passed, ForwardStatus::Failed];
         Some(Self {
             marks: *marks,
-            standing: *all.get(usize::from(*standing))?,
+            status: *all.get(usize::from(*status))?,
             service: std::str::from_utf8(service.strip_suffix(&[0])?).ok()?,
         })
     }
@@ -185,7 +187,7 @@ impl Mark {
     }
 
     /// Checks that the case may be rated now. `rules` are the region's rules, if it has any.
-    pub fn check(&self, about: &About, rules: Option<&Rules>) -> Result<(), Refusal> {
+    pub fn check(&self, about: &RatedCase, rules: Option<&Rules>) -> Result<(), Refusal> {
         if self.exists() {
             return Err(refuse(MARK_GIVEN));
         }
@@ -195,16 +197,16 @@ impl Mark {
         Ok(())
     }
 
-    pub fn standing(&self) -> Standing {
-        let any = |is: fn(&Fate) -> bool| self.root.parcels.iter().any(|parcel| is(&parcel.fate));
+    pub fn status(&self) -> ForwardStatus {
+        let any = |is: fn(&ParcelStatus) -> bool| self.root.parcels.iter().any(|parcel| is(&parcel.fate));
         if self.root.parcels.is_empty() {
-            Standing::KeptOnly
-        } else if any(Fate::is_open) {
-            Standing::Waiting
-        } else if any(|fate| matches!(fate, Fate::Failed(_))) {
-            Standing::Failed
+            ForwardStatus::LocalOnly
+        } else if any(ParcelStatus::is_open) {
+            ForwardStatus::Waiting
+        } else if any(|fate| matches!(fate, ParcelStatus::Failed(_))) {
+            ForwardStatus::Failed
         } else {
-            Standing::Passed
+            ForwardStatus::Passed
         }
     }
 }
@@ -215,7 +217,11 @@ fn survey_phone(typed: &str) -> Result<String, Refusal> {
         return Ok(String::new());
     }
     crate::notice::mobile(typed).filter(|number| number.starts_with("+79")).ok_or_else(|| {
-        wrong("phone", "Нужен российский мобильный номер, например 900 000-00-00", "a Russian mobile number")
+        invalid_field(
+            "phone",
+            "Нужен российский мобильный номер, например 900 000-00-00",
+            "a Russian mobile number",
+        )
     })
 }
 
@@ -236,22 +242,26 @@ impl Entity for Mark {
     }
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
-        let rules = context.catalogue.mark_rules();
+        let rules = context.catalogue.rating_rules();
         let (Command::Give { about, phone, .. } | Command::Bring { about, phone, .. }) = command;
         self.check(about, rules)?;
         let marks = match (command, rules) {
             (Command::Give { marks, .. }, _) => {
                 if let Some(at) = marks.iter().position(|mark| !(1..=5).contains(mark)) {
                     let field = format!("marks.{}", CRITERIA[at]);
-                    return Err(wrong(&field, "Поставьте оценку от 1 до 5 по каждому вопросу", "1 to 5"));
+                    return Err(invalid_field(
+                        &field,
+                        "Поставьте оценку от 1 до 5 по каждому вопросу",
+                        "1 to 5",
+                    ));
                 }
                 *marks
             }
-            (Command::Bring { answers, .. }, Some(rules)) => rules.mapped(answers)?,
+            (Command::Bring { answers, .. }, Some(rules)) => rules.scores_of(answers)?,
             (Command::Bring { .. }, None) => return Err(access::denied(context)),
         };
         let phone = survey_phone(phone)?;
-        let passes = rules.is_some_and(|rules| rules.passes(&about.service));
+        let passes = rules.is_some_and(|rules| rules.forwards(&about.service));
         let given = Given {
             about: about.as_ref().clone(),
             marks,
@@ -262,7 +272,7 @@ impl Entity for Mark {
             by: context.origin.principal.clone(),
         };
         let parcels = if passes { Parcel::all_of(&given) } else { Vec::new() };
-        let mut decision = quietly(vec![Event::Given(Box::new(given))], Reply::None);
+        let mut decision = decision_of(vec![Event::Given(Box::new(given))], Reply::None);
         if passes {
             decision.events.push(Event::Passed(Passed { parcels, bodies: Vec::new() }));
             decision.timers.push(forward::wake(context.now_ms));
@@ -276,7 +286,7 @@ impl Entity for Mark {
         message: &Message,
         context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        self.take_word(source, message, context)
+        self.take_channel_message(source, message, context)
     }
 
     fn fire(&self, timer: &str, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
@@ -317,28 +327,31 @@ impl Entity for Mark {
 
     fn rows(&self, part: Option<&str>) -> Vec<Row> {
         let row = |given: &Given| {
-            let prefix = Listed::prefix(&given.about.office, given.on);
-            let rest = [&given.marks[..], &[self.standing() as u8], given.about.service.as_bytes(), &[0]];
+            let prefix = RatingRow::prefix(&given.about.office, given.on);
+            let rest = [&given.marks[..], &[self.status() as u8], given.about.service.as_bytes(), &[0]];
             Row { table: Table::MarkByDay, key: [prefix, rest.concat()].concat() }
         };
         self.root.given.as_deref().filter(|_| part.is_none()).map(row).into_iter().collect()
     }
 
-    fn kept<'a>(&self, _input: &Input<'a, Self>, events: &'a [Event]) -> Vec<Kept<'a>> {
-        let mut kept = Vec::new();
+    fn body_writes<'a>(&self, _input: &Input<'a, Self>, events: &'a [Event]) -> Vec<BodyWrite<'a>> {
+        let mut body_writes = Vec::new();
         for event in events {
             match event {
                 Event::Given(_) => {}
-                Event::Passed(passed) => kept.extend(
-                    passed.bodies.iter().map(|(number, body)| Kept { number: *number, body: Some(&body.0) }),
+                Event::Passed(passed) => body_writes.extend(
+                    passed
+                        .bodies
+                        .iter()
+                        .map(|(number, body)| BodyWrite { number: *number, body: Some(&body.0) }),
                 ),
                 Event::Forgotten => {
                     let bodies = self.root.parcels.iter().filter_map(|parcel| parcel.body.as_ref());
-                    kept.extend(bodies.map(|body| Kept { number: body.number, body: None }));
+                    body_writes.extend(bodies.map(|body| BodyWrite { number: body.number, body: None }));
                 }
             }
         }
-        kept
+        body_writes
     }
 
     fn no_reply() -> Reply {
@@ -354,7 +367,7 @@ impl Entity for Mark {
             }
             // The node has already verified the receipt's code.
             Command::Give { .. } => Ok(()),
-            Command::Bring { .. } => match context.catalogue.mark_rules() {
+            Command::Bring { .. } => match context.catalogue.rating_rules() {
                 Some(rules) if rules.connectors.contains(id) => Ok(()),
                 _ => Err(access::denied(context).with("expected", "one of regional.connectors of the rules")),
             },

@@ -2,12 +2,12 @@
 //! offices and services, and how answers from the region's own rating system map to scores. They are one TOML
 //! file, which the catalogue stores as written. `ops/marks/rules.toml` is the shipped one.
 
-use super::{CRITERIA, Marks};
+use super::{CRITERIA, Scores};
 use crate::{
     channel::settings::is_code,
     entity::Refusal,
     refusal::{MARK_RULES_INVALID, refuse},
-    register::wrong,
+    register::invalid_field,
 };
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +19,7 @@ pub const QUESTIONS_MAX: usize = 16;
 /// The maximum number of digits in an id from the federal registry of services.
 const ID_DIGITS_MAX: usize = 20;
 /// The maximum number of errors listed in one refusal.
-const FAULTS_MAX: usize = 32;
+const ERRORS_MAX: usize = 32;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rules {
@@ -117,7 +117,7 @@ impl Rules {
             let before = error.span().and_then(|span| source.get(..span.start)).unwrap_or("");
             invalid(&format!("line {}", before.matches('\n').count() + 1), error.message().to_owned())
         })?;
-        let faults = faults(&file);
+        let faults = errors(&file);
         if !faults.is_empty() {
             return Err(Refusal { details: faults, ..refuse(MARK_RULES_INVALID) });
         }
@@ -136,39 +136,43 @@ impl Rules {
     }
 
     /// Returns true if ratings of this service are forwarded to the monitoring system.
-    pub fn passes(&self, service: &str) -> bool {
+    pub fn forwards(&self, service: &str) -> bool {
         !self.channel.is_empty() && self.services.contains_key(service)
     }
 
     /// Converts answers from the region's own system to scores. A criterion that no answer covers is 0.
-    pub fn mapped(&self, answers: &BTreeMap<String, String>) -> Result<Marks, Refusal> {
+    pub fn scores_of(&self, answers: &BTreeMap<String, String>) -> Result<Scores, Refusal> {
         let one_of = |field: &str, known: Vec<&str>| {
             let known = known.join(", ");
-            wrong(field, &format!("В таблице сопоставления есть только: {known}"), &format!("one of {known}"))
+            invalid_field(
+                field,
+                &format!("В таблице сопоставления есть только: {known}"),
+                &format!("one of {known}"),
+            )
         };
         let questions = || one_of("answers", self.questions.keys().map(String::as_str).collect());
-        let mut marks = Marks::default();
+        let mut scores = Scores::default();
         for (code, answer) in answers {
             let question = self.questions.get(code).ok_or_else(questions)?;
             let known = || question.answers.keys().map(String::as_str).collect();
-            let mark = question.answers.get(answer.trim());
-            let mark = *mark.ok_or_else(|| one_of(&format!("answers.{code}"), known()))?;
-            for (criterion, own) in CRITERIA.iter().zip(&mut marks) {
+            let score = question.answers.get(answer.trim());
+            let score = *score.ok_or_else(|| one_of(&format!("answers.{code}"), known()))?;
+            for (criterion, own) in CRITERIA.iter().zip(&mut scores) {
                 if question.criteria.iter().any(|one| one == criterion) {
-                    *own = mark;
+                    *own = score;
                 }
             }
         }
-        if answers.is_empty() { Err(questions()) } else { Ok(marks) }
+        if answers.is_empty() { Err(questions()) } else { Ok(scores) }
     }
 }
 
 /// Validates the file. Returns a map from each invalid key to what was expected.
-fn faults(file: &FileV1) -> BTreeMap<String, String> {
-    let mut faults = BTreeMap::new();
+fn errors(file: &FileV1) -> BTreeMap<String, String> {
+    let mut errors = BTreeMap::new();
     let mut expect = |holds: bool, key: String, expected: &str| {
-        if !holds && faults.len() < FAULTS_MAX {
-            faults.insert(key.chars().take(100).collect(), expected.to_owned());
+        if !holds && errors.len() < ERRORS_MAX {
+            errors.insert(key.chars().take(100).collect(), expected.to_owned());
         }
     };
     let is_id =
@@ -220,8 +224,8 @@ fn faults(file: &FileV1) -> BTreeMap<String, String> {
         let own = question.criteria.iter().all(|one| CRITERIA.contains(&one.as_str()) && taken.insert(one));
         let expected = format!("at least {criteria}, and none that another question has");
         expect(own && !question.criteria.is_empty(), key("criteria"), &expected);
-        let marks = question.answers.values().all(|mark| (1..=5).contains(mark));
-        expect(marks && !question.answers.is_empty(), key("answers"), "for each answer a mark from 1 to 5");
+        let scores = question.answers.values().all(|score| (1..=5).contains(score));
+        expect(scores && !question.answers.is_empty(), key("answers"), "for each answer a mark from 1 to 5");
     }
-    faults
+    errors
 }

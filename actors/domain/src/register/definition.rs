@@ -4,7 +4,7 @@
 //! kind of personal data it holds, so a change of columns cannot make public what was not expressly
 //! published.
 
-use super::{allow_line, expect_text, wrong};
+use super::{allow_line, expect_text, invalid_field};
 use crate::{
     catalogue::Catalogue,
     entity::Refusal,
@@ -122,15 +122,15 @@ impl Definition {
     fn check_columns(&self) -> Result<(), Refusal> {
         if self.columns.is_empty() || self.columns.len() > COLUMNS_MAX {
             let russian = format!("В реестре от 1 до {COLUMNS_MAX} граф");
-            return Err(wrong("columns", &russian, &format!("1 to {COLUMNS_MAX}")));
+            return Err(invalid_field("columns", &russian, &format!("1 to {COLUMNS_MAX}")));
         }
         let mut codes = BTreeSet::new();
-        for (place, column) in self.columns.iter().enumerate() {
-            let (field, name) = (|name: &str| format!("columns[{place}].{name}"), &column.name);
+        for (index, column) in self.columns.iter().enumerate() {
+            let (field, name) = (|name: &str| format!("columns[{index}].{name}"), &column.name);
             code(&field("code"), &column.code)?;
             expect_text(&field("name"), "Название графы", name, NAME_MAX)?;
             if !codes.insert(&column.code) {
-                return Err(wrong(
+                return Err(invalid_field(
                     &field("code"),
                     "У двух граф один код",
                     "another code than the others have",
@@ -144,7 +144,7 @@ impl Definition {
             if !fits {
                 let russian =
                     format!("Графа «{name}»: день результата — это дата, остальное из дела — текст");
-                return Err(wrong(
+                return Err(invalid_field(
                     &field("kind"),
                     &russian,
                     "date for a result's date, text for other sources",
@@ -157,7 +157,7 @@ impl Definition {
                 );
                 let english =
                     "set, since the register is public and the column takes personal data from cases";
-                return Err(wrong(&field("publish_personal"), &russian, english));
+                return Err(invalid_field(&field("publish_personal"), &russian, english));
             }
         }
         Ok(())
@@ -169,7 +169,11 @@ impl Definition {
         }
         if !self.services.is_empty() && self.columns.iter().all(|column| column.source == Source::Hand) {
             let russian = "Реестр пополняется из дел, но ни одна графа ничего из дела не берёт";
-            return Err(wrong("columns", russian, "one with a source, since results feed the register"));
+            return Err(invalid_field(
+                "columns",
+                russian,
+                "one with a source, since results feed the register",
+            ));
         }
         for service in &self.services {
             if catalogue.service(service).is_none() {
@@ -209,7 +213,8 @@ impl Definition {
     ) -> Result<Vec<Value>, Refusal> {
         if let Some(unknown) = typed.keys().find(|code| self.column(code).is_none()) {
             let known = self.columns.iter().map(|column| column.code.as_str());
-            let refusal = wrong("values", "В реестре нет такой графы", "codes of the register's columns");
+            let refusal =
+                invalid_field("values", "В реестре нет такой графы", "codes of the register's columns");
             return Err(with_known(refusal, "column", unknown, known));
         }
         let mut values = Vec::new();
@@ -218,7 +223,7 @@ impl Definition {
             let field = format!("values.{}", column.code);
             let text = match (typed.get(&column.code), old) {
                 (Some(text), Some(old)) if *text == old.text => text.clone(),
-                (Some(text), _) => column.plain(&field, text)?,
+                (Some(text), _) => column.normalise(&field, text)?,
                 (None, old) => old.map(|old| old.text.clone()).unwrap_or_default(),
             };
             if column.required {
@@ -231,7 +236,7 @@ impl Definition {
             }
         }
         if values.is_empty() {
-            return Err(wrong("values", "Заполните хотя бы одну графу", "at least one"));
+            return Err(invalid_field("values", "Заполните хотя бы одну графу", "at least one"));
         }
         Ok(values)
     }
@@ -239,7 +244,7 @@ impl Definition {
 
 impl Column {
     /// Normalises a typed value to its stored form.
-    fn plain(&self, field: &str, text: &str) -> Result<String, Refusal> {
+    fn normalise(&self, field: &str, text: &str) -> Result<String, Refusal> {
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
         allow_line(field, &self.name, &text, VALUE_MAX)?;
         let name = &self.name;
@@ -247,14 +252,18 @@ impl Column {
             _ if text.is_empty() => Ok(text),
             ValueKind::Text => Ok(text),
             ValueKind::Date => typed::date(&text).map(|date| date.to_string()).ok_or_else(|| {
-                wrong(
+                invalid_field(
                     field,
                     &format!("«{name}»: нужна дата, например 21.11.2026"),
                     "a date such as 21.11.2026",
                 )
             }),
             ValueKind::Number => number(&text).ok_or_else(|| {
-                wrong(field, &format!("«{name}»: нужно число, например 1 234,5"), "a number such as 1234.5")
+                invalid_field(
+                    field,
+                    &format!("«{name}»: нужно число, например 1 234,5"),
+                    "a number such as 1234.5",
+                )
             }),
         }
     }
@@ -278,5 +287,9 @@ fn code(field: &str, text: &str) -> Result<(), Refusal> {
     }
     let russian =
         format!("Код пишется латинскими буквами и цифрами, можно с дефисом, не более {CODE_MAX} знаков");
-    Err(wrong(field, &russian, &format!("1 to {CODE_MAX} of A-Z a-z 0-9 . _ -, a letter or digit first")))
+    Err(invalid_field(
+        field,
+        &russian,
+        &format!("1 to {CODE_MAX} of A-Z a-z 0-9 . _ -, a letter or digit first"),
+    ))
 }

@@ -26,18 +26,18 @@ use serde::{Deserialize, Serialize};
 
 /// A message between cases, register entries, complaints and the counters that number them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Word {
-    /// Case → entry: creates the entry for the case's result. Answered by [`Word::Entered`].
+pub enum RegisterMessage {
+    /// Case → entry: creates the entry for the case's result. Answered by [`RegisterMessage::Entered`].
     Enter(Box<NewEntry>),
     /// Entry → case: the entry was created.
     Entered,
-    /// Entry or complaint → counter: requests the next number. Answered by [`Word::PlaceGiven`].
+    /// Entry or complaint → counter: requests the next number. Answered by [`RegisterMessage::PlaceGiven`].
     PlaceWanted,
     /// Counter → requester: the number assigned to it.
     PlaceGiven { number: u64 },
 }
 
-impl Word {
+impl RegisterMessage {
     pub const fn role(&self) -> MessageRole {
         match self {
             Self::Enter(_) | Self::PlaceWanted => MessageRole::Request,
@@ -60,8 +60,8 @@ impl Word {
 }
 
 /// Returns the message that asks a counter for its next number.
-pub(crate) fn place_wanted(book: String) -> Send {
-    Word::PlaceWanted.to(EntityRef { kind: Kind::Register, id: book })
+pub(crate) fn number_wanted(counter: String) -> Send {
+    RegisterMessage::PlaceWanted.to(EntityRef { kind: Kind::Register, id: counter })
 }
 
 pub(crate) fn unexpected(source: &EntityRef, message: &Message) -> Refusal {
@@ -69,12 +69,12 @@ pub(crate) fn unexpected(source: &EntityRef, message: &Message) -> Refusal {
 }
 
 /// Returns a decision without messages or timer changes.
-pub(crate) fn quietly<E: Entity>(events: Vec<E::Event>, reply: E::Reply) -> Decision<E> {
+pub(crate) fn decision_of<E: Entity>(events: Vec<E::Event>, reply: E::Reply) -> Decision<E> {
     Decision { events, reply, sends: Vec::new(), timers: Vec::new() }
 }
 
 /// Returns the refusal of an invalid field, with messages that the person who typed it can act on.
-pub(crate) fn wrong(field: &str, russian: &str, english: &str) -> Refusal {
+pub(crate) fn invalid_field(field: &str, russian: &str, english: &str) -> Refusal {
     let refusal = refuse(FIELD_INVALID).with(field, english);
     Refusal { text_ru: russian.to_owned(), text_en: format!("{field}: {english}"), ..refusal }
 }
@@ -83,7 +83,7 @@ pub(crate) fn wrong(field: &str, russian: &str, english: &str) -> Refusal {
 /// users.
 pub(crate) fn expect_text(field: &str, label: &str, text: &str, max: usize) -> Result<(), Refusal> {
     if text.trim().is_empty() {
-        return Err(wrong(field, &format!("Заполните поле «{label}»"), "not empty"));
+        return Err(invalid_field(field, &format!("Заполните поле «{label}»"), "not empty"));
     }
     expect_len(field, text, max).map_err(|refusal| named(refusal, label, max))
 }
@@ -113,9 +113,9 @@ pub struct Root {
 pub enum Command {}
 
 impl Command {
-    pub const ROWS: &[crate::command::Row] = &[];
+    pub const ROWS: &[crate::command::CommandSpec] = &[];
 
-    pub const fn row(&self) -> crate::command::Row {
+    pub const fn row(&self) -> crate::command::CommandSpec {
         match *self {}
     }
 }
@@ -155,10 +155,12 @@ impl Entity for Register {
         message: &Message,
         _context: &Context<'_>,
     ) -> Result<Decision<Self>, Refusal> {
-        let Message::Register(Word::PlaceWanted) = message else { return Err(unexpected(source, message)) };
+        let Message::Register(RegisterMessage::PlaceWanted) = message else {
+            return Err(unexpected(source, message));
+        };
         let number = self.0.last + 1;
-        let sends = vec![Word::PlaceGiven { number }.to(source.clone())];
-        Ok(Decision { sends, ..quietly(vec![Event::PlaceGiven { number }], ()) })
+        let sends = vec![RegisterMessage::PlaceGiven { number }.to(source.clone())];
+        Ok(Decision { sends, ..decision_of(vec![Event::PlaceGiven { number }], ()) })
     }
 
     fn fire(&self, timer: &str, _context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
@@ -174,7 +176,7 @@ impl Entity for Register {
     }
 
     fn level(_event: &Event) -> u32 {
-        level::PAPERS
+        level::DOCUMENTS
     }
 
     fn root(&self) -> Root {

@@ -4,7 +4,7 @@
 use crate::typed::name_key;
 
 /// The maximum number of words used from a query. More would find nothing that fewer do not.
-pub const ASKED_MAX: usize = 8;
+pub const QUERY_WORDS_MAX: usize = 8;
 
 /// Returns a text's search words as used in index keys. A number with separators, such as a СНИЛС or
 /// cadastral number, yields both the whole and each piece. A stored date also yields its day-first form. This
@@ -24,7 +24,13 @@ pub struct Asked(Vec<String>);
 
 impl Asked {
     pub fn parse(text: &str) -> Self {
-        Self(text.split_whitespace().map(name_key).filter(|key| !key.is_empty()).take(ASKED_MAX).collect())
+        Self(
+            text.split_whitespace()
+                .map(name_key)
+                .filter(|key| !key.is_empty())
+                .take(QUERY_WORDS_MAX)
+                .collect(),
+        )
     }
 
     /// Strips Russian word endings from the query, for searching prose: «пошлина» then finds «пошлины».
@@ -51,6 +57,6 @@ impl Asked {
             return true;
         }
         let words: Vec<String> = texts.into_iter().flat_map(of).collect();
-        self.0.iter().all(|asked| words.iter().any(|word| word.starts_with(asked.as_str())))
+        self.0.iter().all(|prefix| words.iter().any(|word| word.starts_with(prefix.as_str())))
     }
 }

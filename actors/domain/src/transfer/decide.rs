@@ -1,8 +1,8 @@
 //! Decides a transfer register's commands and the reports of its cases.
 
 use super::{
-    Back, Command, ENTRIES_MAX, Event, Handed, LINE_MAX, LINES_MAX, Line, Order, Ordered, Print, Purpose,
-    Reply, Report, SCANS_MAX, Stands, State, Transfer, parse_id,
+    AuthorityResponse, Command, ENTRIES_MAX, Event, HandoverRecord, LINE_MAX, LINES_MAX, Line, LineStatus,
+    Order, OrderKind, Print, Purpose, Reply, Report, SCANS_MAX, State, Transfer, parse_id,
 };
 use crate::{
     case::stamp,
@@ -28,7 +28,7 @@ fn required(field: &str, text: &str) -> Result<(), Refusal> {
     expect_line(field, text, LINE_MAX)
 }
 
-fn order(case: &str, what: Ordered, context: &Context<'_>) -> Send {
+fn order(case: &str, what: OrderKind, context: &Context<'_>) -> Send {
     Send {
         target: EntityRef { kind: Kind::Case, id: case.to_owned() },
         message: Message::TransferOrder(Box::new(Order { by: context.origin.clone(), what })),
@@ -36,7 +36,7 @@ fn order(case: &str, what: Ordered, context: &Context<'_>) -> Send {
 }
 
 /// Sends an order to a line's case, and marks the line as awaiting the answer.
-fn ask(line: Line, what: Ordered, context: &Context<'_>) -> Decided {
+fn send_order(line: Line, what: OrderKind, context: &Context<'_>) -> Decided {
     let send = order(&line.case, what, context);
     Ok((vec![Event::LinePut(Arc::new(Line { awaited: true, declined: None, ..line }))], vec![send]))
 }
@@ -53,9 +53,9 @@ impl Transfer {
             Command::Add { case, reason } => self.add(case, reason, context),
             Command::Remove { case } => {
                 self.expect(&[State::Open])?;
-                ask(self.line_at_rest(case)?.clone(), Ordered::Unlist, context)
+                send_order(self.line_at_rest(case)?.clone(), OrderKind::Unlist, context)
             }
-            Command::KeepPrint { revision, file } => self.keep_print(*revision, file),
+            Command::KeepPrint { revision, file } => self.store_print(*revision, file),
             Command::HandOver { given_by, taken_by } => self.hand_over(given_by, taken_by, context),
             Command::AttachScan { file } => self.attach(file),
             Command::CheckOff { case, back } => self.check_off(case, back, context),
@@ -90,7 +90,7 @@ impl Transfer {
     fn line_at_rest(&self, case: &str) -> Result<&Line, Refusal> {
         match self.line(case) {
             Some(line) if line.awaited => Err(refuse(TRANSFER_BUSY)),
-            Some(line) if line.stands != Stands::Off => Ok(line),
+            Some(line) if line.stands != LineStatus::Off => Ok(line),
             _ => Err(refuse(CASE_NOT_ON_TRANSFER).with("transfer", self.root.number.clone())),
         }
     }
@@ -120,7 +120,7 @@ impl Transfer {
         expect_line("reason", reason, LINE_MAX)?;
         match self.line(case) {
             Some(line) if line.awaited => return Err(refuse(TRANSFER_BUSY)),
-            Some(line) if line.stands != Stands::Off => {
+            Some(line) if line.stands != LineStatus::Off => {
                 return Err(refuse(CASE_ON_TRANSFER).with("transfer", self.root.number.clone()));
             }
             None if self.lines.len() >= ENTRIES_MAX => {
@@ -128,7 +128,8 @@ impl Transfer {
             }
             _ => {}
         }
-        if self.lines.values().filter(|line| line.awaited || line.stands != Stands::Off).count() >= LINES_MAX
+        if self.lines.values().filter(|line| line.awaited || line.stands != LineStatus::Off).count()
+            >= LINES_MAX
         {
             return Err(refuse(TRANSFER_LIMIT).with("cases", format!("at most {LINES_MAX}")));
         }
@@ -136,14 +137,14 @@ impl Transfer {
         let line = Line {
             case: case.to_owned(),
             place: self.root.places_last.saturating_add(1),
-            stands: Stands::Off,
+            stands: LineStatus::Off,
             awaited: true,
             reason: reason.clone(),
             declined: None,
             since_ms: context.now_ms,
         };
         let (number, authority) = (self.root.number.clone(), self.root.authority.clone());
-        ask(line, Ordered::List { number, authority, purpose: self.root.purpose, reason }, context)
+        send_order(line, OrderKind::List { number, authority, purpose: self.root.purpose, reason }, context)
     }
 
     fn holds(&self, file: &FileRef) -> bool {
@@ -151,7 +152,7 @@ impl Transfer {
         print.chain(&self.root.scans).any(|own| own.id == file.id)
     }
 
-    fn keep_print(&self, revision: u32, file: &FileRef) -> Decided {
+    fn store_print(&self, revision: u32, file: &FileRef) -> Decided {
         // A signed sheet is never replaced. Until then the latest one counts, since a document may have
         // arrived or a name been corrected.
         if self.print().is_some_and(|print| self.root.handed.is_some() || print.file.id == file.id) {
@@ -177,12 +178,12 @@ impl Transfer {
         if self.print().is_none() {
             return Err(refuse(TRANSFER_NOT_PRINTED));
         }
-        let handed = Handed {
+        let handed = HandoverRecord {
             given_by: given_by.to_owned(),
             taken_by: taken_by.to_owned(),
             stamp: stamp(self.office(), context),
         };
-        let sends = self.lines().into_iter().map(|line| order(&line.case, Ordered::HandOver, context));
+        let sends = self.lines().into_iter().map(|line| order(&line.case, OrderKind::HandOver, context));
         Ok((vec![Event::HandedOver(handed)], sends.collect()))
     }
 
@@ -197,7 +198,7 @@ impl Transfer {
         Ok((vec![Event::ScanAttached(file.clone())], vec![file::held(file.id, self.office())]))
     }
 
-    fn check_off(&self, case: &str, back: &Back, context: &Context<'_>) -> Decided {
+    fn check_off(&self, case: &str, back: &AuthorityResponse, context: &Context<'_>) -> Decided {
         self.expect(&[State::HandedOver, State::Closed])?;
         expect_line("reference", &back.reference, LINE_MAX)?;
         if let Some(reason) = &back.refusal {
@@ -205,12 +206,12 @@ impl Transfer {
         }
         let line = self.line_at_rest(case)?;
         match line.stands {
-            Stands::Out => ask(line.clone(), Ordered::CheckOff(back.clone()), context),
-            Stands::Listed => Err(refuse(TRANSFER_BUSY)),
-            Stands::ResultBack | Stands::RefusalBack | Stands::PapersBack => {
+            LineStatus::Out => send_order(line.clone(), OrderKind::CheckOff(back.clone()), context),
+            LineStatus::Listed => Err(refuse(TRANSFER_BUSY)),
+            LineStatus::ResultBack | LineStatus::RefusalBack | LineStatus::PapersBack => {
                 Err(refuse(CASE_CHECKED_OFF).with("stands", line.stands.name()))
             }
-            Stands::Off | Stands::Returned | Stands::Astray => {
+            LineStatus::Off | LineStatus::Returned | LineStatus::Astray => {
                 Err(refuse(CASE_NOT_ON_TRANSFER).with("stands", line.stands.name()))
             }
         }
@@ -218,8 +219,8 @@ impl Transfer {
 
     fn cancel(&self, context: &Context<'_>) -> Decided {
         self.expect(&[State::Open])?;
-        let held = self.lines.values().filter(|line| line.awaited || line.stands != Stands::Off);
-        let sends = held.map(|line| order(&line.case, Ordered::Unlist, context)).collect();
+        let held = self.lines.values().filter(|line| line.awaited || line.stands != LineStatus::Off);
+        let sends = held.map(|line| order(&line.case, OrderKind::Unlist, context)).collect();
         Ok((vec![Event::Cancelled(stamp(self.office(), context))], sends))
     }
 
@@ -233,7 +234,7 @@ impl Transfer {
         let event = match (source.kind, message, line) {
             (Kind::File, Message::FileNoted | Message::Refused { .. }, _) => None,
             (Kind::Case, Message::TransferReport(report), Some(line)) => {
-                Some(self.told(line, report, now_ms))
+                Some(self.apply_report(line, report, now_ms))
             }
             // The case does not exist or could not commit its decision, so its status is unchanged.
             (Kind::Case, Message::Refused { reason, .. }, Some(line)) => {
@@ -243,7 +244,7 @@ impl Transfer {
                     |known| refuse(*known),
                 );
                 let report = Report { answers: true, stands: line.stands, declined: Some(declined) };
-                Some(self.told(line, &report, now_ms))
+                Some(self.apply_report(line, &report, now_ms))
             }
             _ => {
                 return Err(refuse(MESSAGE_UNEXPECTED)
@@ -255,18 +256,18 @@ impl Transfer {
         Ok(Decision { events, reply: Reply::None, sends: Vec::new(), timers: Vec::new() })
     }
 
-    fn told(&self, line: &Line, report: &Report, now_ms: i64) -> Event {
+    fn apply_report(&self, line: &Line, report: &Report, now_ms: i64) -> Event {
         // A case on the signed sheet stays on the register.
-        let signed = self.root.handed.is_some() && line.stands != Stands::Off;
-        let stands = match report.stands {
-            Stands::Off | Stands::Listed if signed => Stands::Astray,
-            stands => stands,
+        let signed = self.root.handed.is_some() && line.stands != LineStatus::Off;
+        let status = match report.stands {
+            LineStatus::Off | LineStatus::Listed if signed => LineStatus::Astray,
+            status => status,
         };
         Event::LinePut(Arc::new(Line {
-            stands,
+            stands: status,
             awaited: line.awaited && !report.answers,
             declined: report.declined.clone(),
-            since_ms: if stands == line.stands { line.since_ms } else { now_ms },
+            since_ms: if status == line.stands { line.since_ms } else { now_ms },
             ..line.clone()
         }))
     }

@@ -17,8 +17,8 @@ mod decide;
 pub mod types;
 
 pub use types::{
-    Back, Command, ENTRIES_MAX, Event, Handed, LINE_MAX, LINES_MAX, Line, Order, Ordered, Part, Print,
-    Purpose, Reply, Report, Root, SCANS_MAX, Stands,
+    AuthorityResponse, Command, ENTRIES_MAX, Event, HandoverRecord, LINE_MAX, LINES_MAX, Line, LineStatus,
+    Order, OrderKind, Part, Print, Purpose, Reply, Report, Root, SCANS_MAX,
 };
 
 use crate::{
@@ -99,7 +99,7 @@ impl Transfer {
     /// Returns the lines of the cases on the register, in the order added.
     pub fn lines(&self) -> Vec<&Line> {
         let mut lines: Vec<_> =
-            self.lines.values().map(Arc::as_ref).filter(|line| line.stands != Stands::Off).collect();
+            self.lines.values().map(Arc::as_ref).filter(|line| line.stands != LineStatus::Off).collect();
         lines.sort_by_key(|line| line.place);
         lines
     }
@@ -112,7 +112,7 @@ impl Transfer {
     /// Returns true if every case has answered its orders.
     pub fn is_settled(&self) -> bool {
         let open = self.state() == State::Open;
-        self.lines.values().all(|line| !line.awaited && (open || line.stands != Stands::Listed))
+        self.lines.values().all(|line| !line.awaited && (open || line.stands != LineStatus::Listed))
     }
 
     /// Returns the printed sheet, unless a case was added or removed since.
@@ -121,8 +121,8 @@ impl Transfer {
     }
 
     fn put(&mut self, line: &Arc<Line>) {
-        let was_on = self.line(&line.case).is_some_and(|line| line.stands != Stands::Off);
-        if self.root.handed.is_none() && was_on != (line.stands != Stands::Off) {
+        let was_on = self.line(&line.case).is_some_and(|line| line.stands != LineStatus::Off);
+        if self.root.handed.is_none() && was_on != (line.stands != LineStatus::Off) {
             self.root.revision += 1;
         }
         self.root.places_last = self.root.places_last.max(line.place);
@@ -194,7 +194,7 @@ impl Entity for Transfer {
     }
 
     fn level(_event: &Event) -> u32 {
-        level::PAPERS
+        level::DOCUMENTS
     }
 
     fn root(&self) -> Root {

@@ -5,7 +5,7 @@ use crate::{
     command::{OPERATOR, begins, completes, rows},
     entity::{Origin, Refusal},
     file::FileRef,
-    level::PAPERS,
+    level::DOCUMENTS,
 };
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;
@@ -59,27 +59,27 @@ pub enum Command {
     },
     CheckOff {
         case: String,
-        back: Back,
+        back: AuthorityResponse,
     },
     /// Cancels the register, which is possible only before the handover. Its number is not reused.
     Cancel,
 }
 
 rows! { Command {
-    Self::Open { .. } => begins(&["/okno.v1.HandoverService/OpenTransfer"], OPERATOR).since(PAPERS),
+    Self::Open { .. } => begins(&["/okno.v1.HandoverService/OpenTransfer"], OPERATOR).since(DOCUMENTS),
     // These count as completion, because the terms of accepted cases are running.
-    Self::Add { .. } => completes(&["/okno.v1.HandoverService/AddToTransfer"], OPERATOR).since(PAPERS),
-    Self::Remove { .. } => completes(&["/okno.v1.HandoverService/RemoveFromTransfer"], OPERATOR).since(PAPERS),
-    Self::KeepPrint { .. } => completes(&["/okno.v1.HandoverService/PrintTransfer"], OPERATOR).since(PAPERS),
-    Self::HandOver { .. } => completes(&["/okno.v1.HandoverService/HandOverTransfer"], OPERATOR).since(PAPERS),
-    Self::AttachScan { .. } => completes(&["/okno.v1.HandoverService/AttachTransferScan"], OPERATOR).since(PAPERS),
-    Self::CheckOff { .. } => completes(&["/okno.v1.HandoverService/CheckOffCase"], OPERATOR).since(PAPERS),
-    Self::Cancel => completes(&["/okno.v1.HandoverService/CancelTransfer"], OPERATOR).since(PAPERS),
+    Self::Add { .. } => completes(&["/okno.v1.HandoverService/AddToTransfer"], OPERATOR).since(DOCUMENTS),
+    Self::Remove { .. } => completes(&["/okno.v1.HandoverService/RemoveFromTransfer"], OPERATOR).since(DOCUMENTS),
+    Self::KeepPrint { .. } => completes(&["/okno.v1.HandoverService/PrintTransfer"], OPERATOR).since(DOCUMENTS),
+    Self::HandOver { .. } => completes(&["/okno.v1.HandoverService/HandOverTransfer"], OPERATOR).since(DOCUMENTS),
+    Self::AttachScan { .. } => completes(&["/okno.v1.HandoverService/AttachTransferScan"], OPERATOR).since(DOCUMENTS),
+    Self::CheckOff { .. } => completes(&["/okno.v1.HandoverService/CheckOffCase"], OPERATOR).since(DOCUMENTS),
+    Self::Cancel => completes(&["/okno.v1.HandoverService/CancelTransfer"], OPERATOR).since(DOCUMENTS),
 } }
 
 /// The result or refusal that the authority returned for a case.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Back {
+pub struct AuthorityResponse {
     /// The authority's reason for refusing, or `None` if it returned a result.
     pub refusal: Option<String>,
     /// The number and date of the result or refusal. May be empty.
@@ -90,7 +90,7 @@ pub struct Back {
 
 /// A case's status on a transfer register. The case decides it, and the register stores the latest report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Stands {
+pub enum LineStatus {
     /// The case is not on the register: it is not added yet, was declined, or was removed.
     Off,
     Listed,
@@ -106,7 +106,7 @@ pub enum Stands {
     Astray,
 }
 
-impl Stands {
+impl LineStatus {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Off => "off",
@@ -131,15 +131,15 @@ impl Stands {
 pub struct Order {
     /// The officer in whose name the case takes the ordered steps.
     pub by: Origin,
-    pub what: Ordered,
+    pub what: OrderKind,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ordered {
+pub enum OrderKind {
     List { number: String, authority: String, purpose: Purpose, reason: String },
     Unlist,
     HandOver,
-    CheckOff(Back),
+    CheckOff(AuthorityResponse),
 }
 
 /// A case's report of its current status to a transfer register.
@@ -147,7 +147,7 @@ pub enum Ordered {
 pub struct Report {
     /// True if the report answers an order. Otherwise it results from a step that somebody took on the case.
     pub answers: bool,
-    pub stands: Stands,
+    pub stands: LineStatus,
     /// The refusal, if the case declined the order.
     pub declined: Option<Refusal>,
 }
@@ -158,7 +158,7 @@ pub struct Line {
     pub case: String,
     /// The line's position on the register.
     pub place: u32,
-    pub stands: Stands,
+    pub stands: LineStatus,
     /// True if the case has yet to answer an order.
     pub awaited: bool,
     /// The reason the case is sent with an incomplete set, if it is.
@@ -179,7 +179,7 @@ pub struct Print {
 
 /// The record of a handover: who signed for each side, and who recorded it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Handed {
+pub struct HandoverRecord {
     pub given_by: String,
     pub taken_by: String,
     pub stamp: Stamp,
@@ -198,7 +198,7 @@ pub struct Root {
     pub revision: u32,
     pub places_last: u32,
     pub print: Option<Print>,
-    pub handed: Option<Handed>,
+    pub handed: Option<HandoverRecord>,
     pub cancelled: Option<Stamp>,
     pub scans: Vec<FileRef>,
 }
@@ -214,7 +214,7 @@ pub enum Event {
     LinePut(Arc<Line>),
     Opened { number: String, authority: String, purpose: Purpose, stamp: Stamp },
     Printed(Print),
-    HandedOver(Handed),
+    HandedOver(HandoverRecord),
     ScanAttached(FileRef),
     Cancelled(Stamp),
 }

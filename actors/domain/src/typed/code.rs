@@ -1,11 +1,11 @@
 //! Matches typed catalogue and directory codes to known ones, and suggests the nearest one for a typo.
 
-use super::{latin, plainly};
+use super::{latin, normalise};
 use crate::entity::Refusal;
 
 /// Normalises a typed code, replacing Russian look-alikes with Latin letters.
 pub fn code(text: &str) -> String {
-    let plain = plainly(text);
+    let plain = normalise(text);
     let all =
         plain.chars().map(|letter| super::latin_look_alike(letter).unwrap_or(letter)).collect::<String>();
     if all.is_ascii() { all } else { latin(&plain) }
@@ -13,7 +13,7 @@ pub fn code(text: &str) -> String {
 
 /// The lengths for which a suggestion is made. A shorter text resembles every code, and a longer one is not a
 /// code and is slow to compare.
-const CODE_LETTERS: std::ops::RangeInclusive<usize> = 3..=64;
+const CODE_LENGTHS: std::ops::RangeInclusive<usize> = 3..=64;
 
 /// Returns the comparison key of a code, under which `Birth_Certificate` equals `birth-certificate`.
 fn folded(text: &str) -> String {
@@ -22,7 +22,7 @@ fn folded(text: &str) -> String {
 
 /// Returns the known code that equals the text, or else the only one that differs just in case and
 /// separators.
-pub fn meant<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+pub fn resolve<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let wanted = folded(text);
     let mut alike = None;
     for one in known {
@@ -41,13 +41,13 @@ pub fn meant<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Option
 pub fn nearest<'a>(text: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let wanted = folded(text);
     let letters = wanted.chars().count();
-    if !CODE_LETTERS.contains(&letters) {
+    if !CODE_LENGTHS.contains(&letters) {
         return None;
     }
     // Allow a fifth of the letters to differ, from one to three. With more, a different code was meant.
-    let most = (letters / 5).clamp(1, 3);
+    let max_distance = (letters / 5).clamp(1, 3);
     let distances = known.into_iter().map(|one| (strsim::osa_distance(&wanted, &folded(one)), one));
-    distances.filter(|(distance, _)| *distance <= most).min().map(|(_, one)| one)
+    distances.filter(|(distance, _)| *distance <= max_distance).min().map(|(_, one)| one)
 }
 
 /// Adds details to the refusal of an unknown code: the typed text, the nearest known code, and all known
@@ -78,16 +78,16 @@ mod tests {
     #[test]
     fn codes_are_meant_whatever_their_case_and_alphabet() {
         for text in ["passport", "Passport", " PASSPORT ", "раssроrt", "pass\u{ad}port"] {
-            assert_eq!(meant(text, KNOWN), Some("passport"), "{text:?}");
+            assert_eq!(resolve(text, KNOWN), Some("passport"), "{text:?}");
         }
         for text in ["power_of_attorney", "Power of attorney", "power–of–attorney"] {
-            assert_eq!(meant(text, KNOWN), Some("power-of-attorney"), "{text:?}");
+            assert_eq!(resolve(text, KNOWN), Some("power-of-attorney"), "{text:?}");
         }
         for text in ["pasport", "паспорт", "", "-"] {
-            assert_eq!(meant(text, KNOWN), None, "{text:?}");
+            assert_eq!(resolve(text, KNOWN), None, "{text:?}");
         }
-        assert_eq!(meant("A-1", ["a1", "a.1"]), None, "two differ in that alone");
-        assert_eq!(meant("a1", ["a.1", "a1"]), Some("a1"));
+        assert_eq!(resolve("A-1", ["a1", "a.1"]), None, "two differ in that alone");
+        assert_eq!(resolve("a1", ["a.1", "a1"]), Some("a1"));
         assert_eq!(
             (code("КАZ"), code("42–01"), code("Казахстан")),
             ("KAZ".into(), "42-01".into(), "Казахстан".into())

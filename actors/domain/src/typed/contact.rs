@@ -1,6 +1,6 @@
 //! Normalises typed or pasted telephone numbers and e-mail addresses.
 
-use super::{latin, plainly, separated};
+use super::{latin, normalise, separated};
 
 /// The separator between a telephone number and its extension.
 pub const EXTENSION: &str = " доб. ";
@@ -14,15 +14,15 @@ pub fn phone(text: &str) -> String {
     let text = separated(text);
     let lower = text.to_lowercase();
     // Lower-casing preserves the byte offsets of Russian and Latin letters, and a number contains no others.
-    let mark = EXTENSIONS.iter().find_map(|mark| Some((lower.find(mark)?, mark.len())));
-    let parted = mark.filter(|_| lower.len() == text.len()).and_then(|(at, length)| {
+    let marker = EXTENSIONS.iter().find_map(|marker| Some((lower.find(marker)?, marker.len())));
+    let parted = marker.filter(|_| lower.len() == text.len()).and_then(|(at, length)| {
         let number = text.get(..at)?.trim_end_matches([' ', ',', ';', '(']);
-        let behind = text.get(at + length..)?.trim_matches([' ', '.', ':', ')', '№']);
-        let is_number = !behind.is_empty() && behind.bytes().all(|byte| byte.is_ascii_digit());
-        is_number.then(|| (dashed(number), behind.to_owned()))
+        let extension = text.get(at + length..)?.trim_matches([' ', '.', ':', ')', '№']);
+        let is_number = !extension.is_empty() && extension.bytes().all(|byte| byte.is_ascii_digit());
+        is_number.then(|| (dashed(number), extension.to_owned()))
     });
     match parted {
-        Some((number, behind)) => format!("{number}{EXTENSION}{behind}"),
+        Some((number, extension)) => format!("{number}{EXTENSION}{extension}"),
         None => dashed(&text),
     }
 }
@@ -35,7 +35,7 @@ fn dashed(number: &str) -> String {
 /// Normalises an e-mail address: strips what mail programs put around it, and replaces Russian look-alikes in
 /// Latin parts.
 pub fn email(text: &str) -> String {
-    let text = plainly(text);
+    let text = normalise(text);
     let within = text.rsplit_once('<').and_then(|(_, address)| address.split_once('>'));
     let address = within.map_or(text.as_str(), |(address, _)| address).trim();
     let address = address.strip_prefix("mailto:").unwrap_or(address);

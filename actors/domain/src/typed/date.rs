@@ -1,6 +1,6 @@
 //! Parses dates as people write them. In Russia, the day comes before the month.
 
-use super::plainly;
+use super::normalise;
 use jiff::civil::Date;
 
 /// The Russian and English prefixes of month names.
@@ -25,7 +25,7 @@ const YEARS: std::ops::RangeInclusive<i16> = 1_000..=9_999;
 /// ignoring a trailing midnight as spreadsheets add. Returns `None` if the text is not a date or its century
 /// is ambiguous.
 pub fn date(text: &str) -> Option<Date> {
-    let text = plainly(text).to_lowercase();
+    let text = normalise(text).to_lowercase();
     let text = text.trim_end_matches('.');
     let text =
         ["года", "год", "г"].iter().find_map(|year| text.strip_suffix(year)).unwrap_or(text).trim_end();
@@ -35,7 +35,7 @@ pub fn date(text: &str) -> Option<Date> {
     let (day, month, year) = match parts[..] {
         [year, month, day] if year.len() == 4 => (day, month, year),
         // The English order, as in "February 1, 2026".
-        [month, day, year] if year.len() == 4 && named(month).is_some() => (day, month, year),
+        [month, day, year] if year.len() == 4 && month_by_name(month).is_some() => (day, month, year),
         [day, month, year] if year.len() == 4 => (day, month, year),
         // No plausible year starts with a month's number, so YYYYMMDD and DDMMYYYY cannot be confused.
         [all] if all.len() == 8 && all.is_ascii() && &all[4..6] <= "12" => (&all[6..], &all[4..6], &all[..4]),
@@ -43,7 +43,7 @@ pub fn date(text: &str) -> Option<Date> {
         _ => return None,
     };
     let year = number(year, 4)?;
-    let month = number(month, 2).or_else(|| named(month))?;
+    let month = number(month, 2).or_else(|| month_by_name(month))?;
     let date = Date::new(year, i8::try_from(month).ok()?, i8::try_from(number(day, 2)?).ok()?).ok()?;
     YEARS.contains(&date.year()).then_some(date)
 }
@@ -58,7 +58,7 @@ fn number(text: &str, longest: usize) -> Option<i16> {
     digits.then(|| text.parse().ok()).flatten()
 }
 
-fn named(text: &str) -> Option<i16> {
+fn month_by_name(text: &str) -> Option<i16> {
     let text = if text == "мая" { "май" } else { text };
     let is = |(russian, english): &(&str, &str)| text.starts_with(russian) || text.starts_with(english);
     MONTHS.iter().position(is).and_then(|month| i16::try_from(month + 1).ok())

@@ -119,30 +119,30 @@ fn a_deadline_carries_the_mark_of_a_provisional_calendar() {
     assert_eq!((within.date, within.provisional), (date("2027-12-30"), None));
     let across = catalogue.deadline(&Term::working(2), date("2027-12-29"), "").expect("loaded");
     assert_eq!(across.date, date("2028-01-10"));
-    let mark = "постановление о переносе выходных дней на 2028 год не издано";
-    assert_eq!(across.provisional.as_deref(), Some(mark));
+    let note = "постановление о переносе выходных дней на 2028 год не издано";
+    assert_eq!(across.provisional.as_deref(), Some(note));
     // If only the delivery falls in the provisional year, only the second deadline is provisional.
     let service = catalogue.service("rosreestr.rights").expect("shipped");
     let deadlines = catalogue.service_deadlines(service, date("2027-12-21"), "").expect("loaded");
     assert_eq!((deadlines.execution.date, deadlines.execution.provisional), (date("2027-12-30"), None));
     assert_eq!(
         (deadlines.ready.date, deadlines.ready.provisional.as_deref()),
-        (date("2028-01-11"), Some(mark))
+        (date("2028-01-11"), Some(note))
     );
     // A provisional execution deadline makes the delivery deadline provisional too.
     let later = catalogue.service_deadlines(service, date("2027-12-29"), "").expect("loaded");
     assert_eq!(
         (later.execution.provisional.as_deref(), later.ready.provisional.as_deref()),
-        (Some(mark), Some(mark))
+        (Some(note), Some(note))
     );
 }
 
 #[test]
 fn a_provisional_execution_marks_a_final_delivery() {
     let mut load = shipped_load();
-    let mark = "проба";
+    let note = "проба";
     for calendar in load.calendars.iter_mut().filter(|calendar| calendar.year == 2026) {
-        Arc::make_mut(calendar).provisional = Some(mark.to_owned());
+        Arc::make_mut(calendar).provisional = Some(note.to_owned());
     }
     let catalogue = Catalogue::of(&load).expect("checked");
     let mut service = catalogue.service("rosreestr.rights").expect("shipped").clone();
@@ -150,7 +150,7 @@ fn a_provisional_execution_marks_a_final_delivery() {
     service.delivery = Term::calendar(30);
     let deadlines = catalogue.service_deadlines(&service, date("2026-12-01"), "").expect("loaded");
     assert_eq!((deadlines.execution.date, deadlines.ready.date), (date("2026-12-10"), date("2027-01-11")));
-    assert_eq!(deadlines.ready.provisional.as_deref(), Some(mark));
+    assert_eq!(deadlines.ready.provisional.as_deref(), Some(note));
 }
 
 const REGION_16: &str = r#"
@@ -239,15 +239,15 @@ fn pauses_move_the_end_of_the_bare_term() {
 #[test]
 fn what_deadlines_rest_on_is_told_by_calendars_and_offices() {
     let directory = Directory::default();
-    let basis = SHIPPED.days_basis(&directory);
-    assert_eq!(shipped().days_basis(&directory), basis, "the same files");
-    assert_ne!(shipped_with(&[PROVISIONAL_2028]).days_basis(&directory), basis);
+    let basis = SHIPPED.deadline_basis(&directory);
+    assert_eq!(shipped().deadline_basis(&directory), basis, "the same files");
+    assert_ne!(shipped_with(&[PROVISIONAL_2028]).deadline_basis(&directory), basis);
     let mut load = shipped_load();
     for service in &mut load.services {
         Arc::make_mut(service).execution = Term::working(3);
     }
     let catalogue = Catalogue::of(&load).expect("checked");
-    assert_eq!(catalogue.days_basis(&directory), basis, "an accepted case keeps its term");
+    assert_eq!(catalogue.deadline_basis(&directory), basis, "an accepted case keeps its term");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Tests that errors in catalogue files are reported with file, line, key and expected value, and that they
 //! refuse the whole load.
 
-use crate::catalogue::support::{shipped, shipped_files, told};
+use crate::catalogue::support::{describe, shipped, shipped_files};
 use okno_domain::catalogue::{Catalogue, Problem, SourceFile, check, files};
 
 const SOURCE: &str =
@@ -70,7 +70,7 @@ fn problems(texts: &[&str]) -> Vec<Problem> {
 /// Returns the (line, key) of the text's only problem, asserting that its message contains `expected`.
 fn problem(text: &str, expected: &str) -> (usize, String) {
     let problems = problems(&[text]);
-    let [problem] = problems.as_slice() else { panic!("not one problem:\n{}", told(&problems)) };
+    let [problem] = problems.as_slice() else { panic!("not one problem:\n{}", describe(&problems)) };
     assert!(problem.expected.contains(expected), "{problem}");
     assert_eq!(problem.file, "0.toml");
     (problem.line.unwrap_or_default(), problem.key.clone())
@@ -83,7 +83,7 @@ fn at(line: usize, key: &str) -> (usize, String) {
 #[test]
 fn the_unspoilt_files_are_taken() {
     let files = [SourceFile::new("0.toml", service(&[])), SourceFile::new("1.toml", calendar(&[]))];
-    let load = files::read(&files, &shipped()).unwrap_or_else(|problems| panic!("{}", told(&problems)));
+    let load = files::read(&files, &shipped()).unwrap_or_else(|problems| panic!("{}", describe(&problems)));
     assert_eq!((load.services.len(), load.calendars.len(), load.authorities.len()), (1, 1, 0));
 }
 
@@ -172,8 +172,8 @@ fn another_format_is_refused() {
 fn what_is_twice_there_is_told_in_the_second_file() {
     let text = service(&[]);
     let problems = problems(&[&text, &text]);
-    assert_eq!(problems.len(), 1, "{}", told(&problems));
-    assert_eq!(problems[0].place(), "1.toml:4 service[0].code");
+    assert_eq!(problems.len(), 1, "{}", describe(&problems));
+    assert_eq!(problems[0].location(), "1.toml:4 service[0].code");
     let text = service(&[("documents_source", "representative = true\ndocuments_source")])
         .replace("]\nrepresentative", "    { code = \"application\", name = { ru = \"А\", en = \"A\" }, need = \"required\", form = \"any\" },\n]\nrepresentative");
     assert_eq!(problem(&text, "named once"), at(14, "service[0].documents[1].code"));
@@ -184,7 +184,7 @@ fn all_problems_are_told_at_once() {
     let bad_service = service(&[("days = 5", "days = 5000"), ("group = \"М\"", "group = \"P\"")]);
     let bad_calendar = calendar(&[("from = 2029-04-28", "from = 2029-04-26"), ("short = [2029-04-28]", "")]);
     let problems = problems(&["format = ", &bad_service, &bad_calendar]);
-    let places: Vec<_> = problems.iter().map(Problem::place).collect();
+    let places: Vec<_> = problems.iter().map(Problem::location).collect();
     assert_eq!(places.len(), 4, "{places:?}");
     assert!(places.contains(&"1.toml:9 service[0].execution.days".to_owned()), "{places:?}");
     assert!(places.contains(&"1.toml:7 service[0].group".to_owned()), "{places:?}");

@@ -7,7 +7,7 @@ use crate::catalogue::{
 };
 use okno_domain::{
     catalogue::{
-        Ask, AskOrder, AskRequest, Catalogue, Command, Process, Reply, SourceFile, Text, Wait, check,
+        Catalogue, Command, GroupSpec, Process, Reply, RequestSpec, SendOrder, SourceFile, Text, Wait, check,
     },
     channel::{Order, files},
     entity::{Entity, Refusal},
@@ -30,7 +30,7 @@ fn the_documented_file_is_good() {
     let ask = &module.processes[0].asks[0];
     assert_eq!(
         (ask.wait, ask.order, ask.blocking, ask.mandatory),
-        (Wait::All, AskOrder::Parallel, true, false)
+        (Wait::All, SendOrder::Parallel, true, false)
     );
     assert!(module.settings.problems().is_empty());
 }
@@ -78,12 +78,12 @@ fn faults_are_told_with_their_place() {
 }
 
 fn process(module: &str, service: &str, code: &str, kind: &str) -> Arc<Process> {
-    let ask = Ask {
+    let ask = GroupSpec {
         code: code.into(),
         title: Text { ru: "Сведения".into(), en: "Facts".into() },
-        requests: vec![AskRequest { channel: "egrn".into(), kind: kind.into() }],
+        requests: vec![RequestSpec { channel: "egrn".into(), kind: kind.into() }],
         wait: Wait::All,
-        order: AskOrder::Parallel,
+        order: SendOrder::Parallel,
         blocking: true,
         mandatory: true,
         expires_ms: None,
@@ -105,28 +105,28 @@ fn run(catalogue: &mut Catalogue, command: &Command) -> Result<u32, Refusal> {
 fn processes_name_services_and_do_not_meet() {
     let catalogue = shipped();
     let service = catalogue.services().next().expect("it has services").code.clone();
-    let told = |processes: &[Arc<Process>]| {
+    let problem_keys = |processes: &[Arc<Process>]| {
         let problems = check::processes(processes, &catalogue);
         problems.into_iter().map(|problem| problem.key).collect::<Vec<_>>()
     };
-    assert_eq!(told(&[process("one", &service, "facts", "extract")]), [""; 0]);
-    assert_eq!(told(&[process("one", "nowhere", "facts", "extract")]), ["process[0].service"]);
-    assert_eq!(told(&[process("Один", &service, "", "?")]).len(), 3);
+    assert_eq!(problem_keys(&[process("one", &service, "facts", "extract")]), [""; 0]);
+    assert_eq!(problem_keys(&[process("one", "nowhere", "facts", "extract")]), ["process[0].service"]);
+    assert_eq!(problem_keys(&[process("Один", &service, "", "?")]).len(), 3);
     // In a sequential group, each refusal automatically triggers the next request, so the chain's length is
     // limited.
     let in_turn = |count: usize, wait| {
         let mut process = process("one", &service, "facts", "extract").as_ref().clone();
         let ask = &mut process.asks[0];
-        (ask.order, ask.wait) = (AskOrder::Sequential, wait);
+        (ask.order, ask.wait) = (SendOrder::Sequential, wait);
         ask.requests = vec![ask.requests[0].clone(); count];
         Arc::new(process)
     };
-    assert_eq!(told(&[in_turn(7, Wait::Any)]), [""; 0]);
-    assert_eq!(told(&[in_turn(8, Wait::Any)]), ["process[0].asks[0].requests"]);
-    assert_eq!(told(&[in_turn(16, Wait::All)]), [""; 0]);
+    assert_eq!(problem_keys(&[in_turn(7, Wait::Any)]), [""; 0]);
+    assert_eq!(problem_keys(&[in_turn(8, Wait::Any)]), ["process[0].asks[0].requests"]);
+    assert_eq!(problem_keys(&[in_turn(16, Wait::All)]), [""; 0]);
     let (one, two) = (process("one", &service, "facts", "a"), process("two", &service, "facts", "b"));
-    assert_eq!(told(&[one.clone(), two]), ["process[0].asks[0].code", "process[1].asks[0].code"]);
-    assert_eq!(told(&[one.clone(), one]), ["process[1].service"]);
+    assert_eq!(problem_keys(&[one.clone(), two]), ["process[0].asks[0].code", "process[1].asks[0].code"]);
+    assert_eq!(problem_keys(&[one.clone(), one]), ["process[1].service"]);
 }
 
 /// The catalogue may change between the steps of an installation. Processes claimed before the first step can
@@ -137,7 +137,7 @@ fn what_is_claimed_can_be_loaded_whatever_comes_in_between() {
     let service = catalogue.services().next().expect("it has services").code.clone();
     let asks = |catalogue: &Catalogue| {
         catalogue
-            .asks_of(&service)
+            .request_groups_of(&service)
             .map(|ask| (ask.code.clone(), ask.requests[0].kind.clone()))
             .collect::<Vec<_>>()
     };

@@ -1,6 +1,6 @@
 //! Tests that the data in `ops/catalogue` loads, fits in a commit, and matches the published calendars.
 
-use crate::catalogue::support::{date, shipped, shipped_files, shipped_load, told};
+use crate::catalogue::support::{date, describe, shipped, shipped_files, shipped_load};
 use okno_domain::{
     catalogue::{Calendar, DocumentNeed, Event, Part, ReceiverKind, SourceFile, files},
     entity::{Entity, EventMeta, Origin, Principal},
@@ -92,16 +92,16 @@ fn documents_missing_are_those_required_and_absent() {
 #[test]
 fn calendars_have_the_published_counts() {
     let catalogue = shipped();
-    let figures = |year| {
+    let counts = |year| {
         let calendar = catalogue.calendar(year, "").expect("shipped");
         assert_eq!(calendar.provisional, None);
         assert!(calendar.source.verified);
         let (working, short, off) = calendar.counts();
         (working, short, off, calendar.hours_of_40())
     };
-    assert_eq!(figures(2025), (247, 4, 118, 1972));
-    assert_eq!(figures(2026), (247, 4, 118, 1972));
-    assert_eq!(figures(2027), (247, 4, 118, 1972));
+    assert_eq!(counts(2025), (247, 4, 118, 1972));
+    assert_eq!(counts(2026), (247, 4, 118, 1972));
+    assert_eq!(counts(2027), (247, 4, 118, 1972));
     assert_eq!(catalogue.calendars().count(), 3);
 }
 
@@ -151,7 +151,7 @@ fn calendars_agree_day_by_day_with_another_collection() {
 fn no_service_has_the_letter_of_a_purpose() {
     let catalogue = shipped();
     for service in catalogue.services() {
-        assert!(!service.group.chars().any(Purpose::has_letter), "{}", service.code);
+        assert!(!service.group.chars().any(Purpose::has_prefix), "{}", service.code);
     }
     let files = shipped_files();
     let passport = files.iter().find(|file| file.path.ends_with("mvd-passport.toml")).expect("shipped");
@@ -162,7 +162,11 @@ fn no_service_has_the_letter_of_a_purpose() {
     // Latin look-alikes are treated as the Russian letters.
     for letter in ["Р", "P", "p", "C", "У"] {
         let problems = files::read(&with(letter), &catalogue).expect_err(letter);
-        assert!(told(&problems).contains("another letter than У, С, Р, П"), "{letter}: {}", told(&problems));
+        assert!(
+            describe(&problems).contains("another letter than У, С, Р, П"),
+            "{letter}: {}",
+            describe(&problems)
+        );
     }
     let load = files::read(&with("h"), &catalogue).expect("free");
     assert_eq!(load.services[0].group, "Н");

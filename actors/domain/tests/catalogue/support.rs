@@ -32,7 +32,7 @@ pub fn shipped_files() -> Vec<SourceFile> {
 pub fn shipped_load() -> Load {
     match files::read(&shipped_files(), &Catalogue::default()) {
         Ok(load) => load,
-        Err(problems) => panic!("the shipped catalogue has errors:\n{}", told(&problems)),
+        Err(problems) => panic!("the shipped catalogue has errors:\n{}", describe(&problems)),
     }
 }
 
@@ -46,10 +46,10 @@ pub fn shipped_with(more: &[&str]) -> Catalogue {
     all.extend(more.iter().enumerate().map(|(n, text)| SourceFile::new(format!("more{n}.toml"), *text)));
     match files::read(&all, &Catalogue::default()) {
         Ok(load) => Catalogue::of(&load).expect("a load that was checked"),
-        Err(problems) => panic!("errors:\n{}", told(&problems)),
+        Err(problems) => panic!("errors:\n{}", describe(&problems)),
     }
 }
 
-pub fn told(problems: &[Problem]) -> String {
+pub fn describe(problems: &[Problem]) -> String {
     problems.iter().map(|problem| format!("{problem}\n")).collect()
 }

@@ -4,7 +4,7 @@ use crate::catalogue::support::{date, shipped};
 use jiff::civil::Date;
 use okno_domain::{
     catalogue::Catalogue,
-    directory::{Command, DayHours, Directory, Office, Opening, QueueSettings, Timetable},
+    directory::{Command, DayHours, Directory, Office, OpeningHours, QueueSettings, Timetable},
     entity::{Context, Entity, EntityRef, EventMeta, Fence, Kind, Origin, Principal},
     level,
 };
@@ -52,8 +52,8 @@ fn directory(weekdays: std::ops::RangeInclusive<u8>) -> Directory {
 fn hours(timetable: &Timetable<'_>, day: &str) -> Option<(i64, i64)> {
     let day: Date = date(day);
     match timetable.opening(day) {
-        Opening::Closed => None,
-        Opening::Hours { opens_ms, closes_ms } => {
+        OpeningHours::Closed => None,
+        OpeningHours::Hours { opens_ms, closes_ms } => {
             let midnight_ms = timetable.midnight_ms(day) - 86_400_000;
             Some(((opens_ms - midnight_ms) / 3_600_000, (closes_ms - midnight_ms) / 3_600_000))
         }

@@ -5,7 +5,7 @@ use crate::entities::world::{World, moment, origin};
 use okno_domain::{
     account::{Account, Command, EsiaSignIn, Holder, Reply, SESSIONS_MAX, SignIn, account_id},
     directory,
-    draft::{self, Draft, KEPT_DAYS, draft_id},
+    draft::{self, Draft, RETENTION_DAYS, draft_id},
     entity::{EntityRef, Kind, Refusal},
     exchange::Content,
 };
@@ -422,7 +422,7 @@ fn a_draft_is_not_written_over_and_goes_when_nobody_needs_it() {
     let day_ms = 24 * HOUR_MS;
     world.advance_to(world.now_ms + 20 * day_ms);
     assert_eq!(world.give::<Draft>(&id, &put("four", 2)), Ok(draft::Reply::Revision(3)));
-    world.advance_to(world.now_ms + KEPT_DAYS * day_ms - 1);
+    world.advance_to(world.now_ms + RETENTION_DAYS * day_ms - 1);
     assert_eq!(bodies(&world, Kind::Draft, &id).len(), 1);
     world.advance_to(world.now_ms + 1);
     assert_eq!(bodies(&world, Kind::Draft, &id), []);

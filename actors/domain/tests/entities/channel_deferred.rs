@@ -6,12 +6,12 @@ use crate::entities::{
     world::{World, origin},
 };
 use okno_domain::{
-    case::{self, AskBody, Exchange, Step},
-    catalogue::{Ask, AskOrder, AskRequest, Process, Text, Wait},
+    case::{self, Exchange, RequestBody, Step},
+    catalogue::{GroupSpec, Process, RequestSpec, SendOrder, Text, Wait},
     channel::{
-        Channel, Command, LetterState, MessageState, NewLetter, Outgoing, Reply, Retry, Said, Settings, Take,
-        Token, Verdict,
-        notes::{Came, Effect, Note, Noted, Postponed},
+        Channel, Command, InboundState, MessageState, NewInbound, Outgoing, Reply, Retry, Settings, Take,
+        Token, Verdict, VerdictKind,
+        notes::{AsyncAnswer, Effect, Note, NoteResult, Postponed},
     },
     exchange::Content,
     file::{File, FileId},
@@ -29,8 +29,13 @@ struct Run {
 fn answer(outside_id: &str, answer_id: &str, effect: Effect, files: &[FileId]) -> Note {
     let body = Some(Content(format!("<{answer_id}/>").into_bytes()));
     let (outside_id, answer_id) = (outside_id.into(), answer_id.into());
-    Note::Answer(Came {
-        outside_id, answer_id, effect, text: "ответ".into(), body, files: files.to_vec()
+    Note::Answer(AsyncAnswer {
+        outside_id,
+        answer_id,
+        effect,
+        text: "ответ".into(),
+        body,
+        files: files.to_vec(),
     })
 }
 
@@ -50,12 +55,12 @@ impl Run {
         let mut world = World::with_office();
         (world.origin, world.level) = (origin("admin", "root", ""), level::STATE);
         let title = Text { ru: "Запрос".into(), en: "Request".into() };
-        let ask = Ask {
+        let ask = GroupSpec {
             code: "ask".into(),
             title: title.clone(),
-            requests: vec![AskRequest { channel: SMEV.into(), kind: "facts".into() }],
+            requests: vec![RequestSpec { channel: SMEV.into(), kind: "facts".into() }],
             wait: Wait::All,
-            order: AskOrder::Parallel,
+            order: SendOrder::Parallel,
             blocking: false,
             mandatory: false,
             expires_ms: Some(5 * DAY_MS),
@@ -77,10 +82,11 @@ impl Run {
         let (id, opened) = self.world.open(&case::Opening::new("tikhaya", "paper", [person()]).into());
         opened.unwrap();
         self.world.case(&id, &case::Command::Advance { step: Step::Accept }).unwrap();
-        let bodies =
-            vec![AskBody {
-                subject: "о чём-то".into(), key: String::new(), body: Content(b"{}".to_vec())
-            }];
+        let bodies = vec![RequestBody {
+            subject: "о чём-то".into(),
+            key: String::new(),
+            body: Content(b"{}".to_vec()),
+        }];
         self.world.case(&id, &case::Command::Ask { code: "ask".into(), bodies }).unwrap();
         self.take()
     }
@@ -93,14 +99,14 @@ impl Run {
         exchanged.handed.pop().expect("a slot is free")
     }
 
-    fn settle(&mut self, message: &Outgoing, said: Said) -> String {
+    fn settle(&mut self, message: &Outgoing, said: VerdictKind) -> String {
         self.world.origin = origin("connector", "one", "");
         let verdicts = vec![Verdict { id: message.id.clone(), token: token(message), said }];
         let settled = self.world.channel(SMEV, &Command::Exchange { verdicts, take: Take::default() });
         settled.err().map(|refusal| refusal.reason).unwrap_or_default()
     }
 
-    fn note(&mut self, connector: &str, notes: &[Note]) -> Vec<Noted> {
+    fn note(&mut self, connector: &str, notes: &[Note]) -> Vec<NoteResult> {
         self.world.origin = origin("connector", connector, "");
         let Ok(Reply::Noted(noted)) = self.world.channel(SMEV, &Command::Note { notes: notes.to_vec() })
         else {
@@ -116,7 +122,7 @@ impl Run {
     fn sent(&mut self, outside_id: &str, file: Option<FileId>) -> Arc<Outgoing> {
         let message = self.ask();
         assert_eq!(self.reasons("one", &[leaves(&message, outside_id, file)]), [""]);
-        assert_eq!(self.settle(&message, Said::Await), "");
+        assert_eq!(self.settle(&message, VerdictKind::Await), "");
         message
     }
 
@@ -160,8 +166,8 @@ fn what_was_sent_waits_without_a_slot_and_any_connector_brings_its_answer_once()
     let notes = [answer("b", "b1", Effect::Complete, &[late]), answer("c", "c1", Effect::Complete, &[stray])];
     assert_eq!(run.reasons("one", &notes), ["", ""]);
     assert!(run.note("one", &notes).iter().all(|noted| noted.duplicate));
-    let states: Vec<LetterState> = run.channel().letters().map(|letter| letter.state.clone()).collect();
-    let [LetterState::Taken { case, .. }, LetterState::Parked { reason, .. }] = &states[..] else {
+    let states: Vec<InboundState> = run.channel().inbound().map(|letter| letter.state.clone()).collect();
+    let [InboundState::Taken { case, .. }, InboundState::Parked { reason, .. }] = &states[..] else {
         panic!("{states:?}")
     };
     assert_eq!(
@@ -193,13 +199,17 @@ fn what_was_sent_waits_without_a_slot_and_any_connector_brings_its_answer_once()
 fn a_message_that_is_postponed_keeps_its_outside_id_and_never_dies_of_it() {
     let mut run = Run::new();
     let later = |anew| {
-        Said::Postpone(Postponed {
-            reason: "сбой".into(), retry_after_ms: 0, body: None, anew, dead: false
+        VerdictKind::Postpone(Postponed {
+            reason: "сбой".into(),
+            retry_after_ms: 0,
+            body: None,
+            anew,
+            dead: false,
         })
     };
     let other = run.sent("taken", None);
     let mut message = run.ask();
-    assert_eq!(run.settle(&message, Said::Await), "FIELD_INVALID");
+    assert_eq!(run.settle(&message, VerdictKind::Await), "FIELD_INVALID");
     assert_eq!(run.reasons("two", &[leaves(&message, "a", None)]), ["LEASE_FOREIGN"]);
     assert_eq!(
         run.reasons("one", &[leaves(&message, "taken", None), leaves(&message, "a", None)]),
@@ -222,7 +232,7 @@ fn a_message_that_is_postponed_keeps_its_outside_id_and_never_dies_of_it() {
     assert_eq!(run.exchange(&message).state.name(), "sent");
     run.note("two", &[answer("a", "a2", Effect::Complete, &[])]);
     assert_eq!(
-        (run.exchange(&message).state.name(), run.settle(&message, Said::Await).as_str()),
+        (run.exchange(&message).state.name(), run.settle(&message, VerdictKind::Await).as_str()),
         ("answered", "MESSAGE_UNKNOWN")
     );
 
@@ -246,7 +256,7 @@ fn one_process_has_the_right_to_poll_until_it_runs_out_or_is_given_up() {
     assert_eq!(run.reasons("two", &[poll("a", 5_000)]), ["POLLER_OTHER"]);
     run.world.advance_to(run.world.now_ms + 1);
     assert_eq!(run.reasons("two", &[poll("b", 5_000), poll("b", 0), poll("c", 5_000)]), ["", "", ""]);
-    run.world.level = level::PAPERS;
+    run.world.level = level::DOCUMENTS;
     assert!(run.world.channel(SMEV, &Command::Note { notes: vec![poll("c", 5_000)] }).is_err());
 }
 
@@ -258,7 +268,7 @@ fn letters_that_need_no_person_take_half_of_the_room_at_most() {
     run.world.channel(SMEV, &Command::Configure { settings: Box::new(settings) }).unwrap();
     let letter = |id: &str, settled| {
         let (about, kind, subject) = (String::new(), "question".into(), "вопрос".into());
-        let letter = NewLetter { outside_id: id.into(), about, kind, subject, body: Content(id.into()) };
+        let letter = NewInbound { outside_id: id.into(), about, kind, subject, body: Content(id.into()) };
         Note::Letter { letter, files: Vec::new(), parked: String::new(), settled }
     };
     let notes =

@@ -7,9 +7,9 @@ use crate::entities::{
 };
 use okno_domain::{
     channel::{
-        Channel, Command, Event, Exchanged, Lapse, Lapsed, MessageState, Move, Order, Outgoing, PROGRESS_MAX,
-        RECEIVED_MAX, Reply, Retry, Said, Settings, SubAnswer, SubAsk, SubRequest, Take, Token, Verdict,
-        Which,
+        Channel, Command, Event, Exchanged, Lapse, Lapsed, MessageState, Move, NewSubRequest, Order,
+        Outgoing, PROGRESS_MAX, RECEIVED_MAX, Reply, Retry, Selection, Settings, SubAnswer, SubRequest, Take,
+        Token, Verdict, VerdictKind,
     },
     entity::{Context, Entity, EntityRef, EventMeta, Fence, Input, Kind},
     exchange::{BodyRef, Content, OTHERS_MAX, Outcome, SUBREQUESTS_MAX, sha256},
@@ -81,7 +81,7 @@ impl Full {
             fence: Fence { generation: 1, term: 1 },
         };
         let decision = self.channel.decide(command, &context).expect("a good call");
-        let kept = self.channel.kept(&Input::Command(command), &decision.events);
+        let kept = self.channel.body_writes(&Input::Command(command), &decision.events);
         let mut bytes: usize = kept.iter().filter_map(|kept| kept.body).map(|body| body.len() + 64).sum();
         let size = |bytes: Result<u64, bincode::Error>| {
             usize::try_from(bytes.expect("it can be encoded")).expect("small")
@@ -135,15 +135,16 @@ fn fifty_thousand_wait_in_their_order() {
         // Half of the messages share one key, and the others have none.
         full.add(n, if n % 2 == 0 { "crowd" } else { "" }, "");
     }
-    let mut handed = Vec::new();
+    let mut dispatched = Vec::new();
     for request in 0..40 {
-        handed.extend(full.exchange(request, Vec::new(), 64).0.handed.iter().map(|message| message.sequence));
+        dispatched
+            .extend(full.exchange(request, Vec::new(), 64).0.handed.iter().map(|message| message.sequence));
     }
     // Expect one message of the shared key, and those without a key until the slots are full.
     let mut expected: Vec<u64> = (1..).step_by(2).take(1_023).collect();
     expected.push(2);
     expected.sort_unstable();
-    assert_eq!(handed, expected);
+    assert_eq!(dispatched, expected);
     assert_eq!(full.channel.head().counts.live, 50_000);
     assert!(full.channel.rows(None).is_empty());
 }
@@ -156,19 +157,22 @@ fn no_call_makes_more_than_a_commit_holds() {
     let mut full = Full::new(Settings { parallel: 1_024, depth: 100_000, ..settings(0) });
     (1..=2_000).for_each(|n| full.add(n, &"🀄".repeat(64), &line));
     let mut held: Vec<(String, Token)> = Vec::new();
-    let (mut request, mut told) = (0, 0);
-    let said: [&dyn Fn(u64) -> Said; 5] = [
-        &|n| Said::Complete { summary: text.clone(), body: (n == 0).then(|| Content(vec![b'x'; 64 * 1024])) },
-        &|_| Said::Reject { reason: text.clone(), body: None },
-        &|n| Said::Fail {
+    let (mut request, mut refused) = (0, 0);
+    let said: [&dyn Fn(u64) -> VerdictKind; 5] = [
+        &|n| VerdictKind::Complete {
+            summary: text.clone(),
+            body: (n == 0).then(|| Content(vec![b'x'; 64 * 1024])),
+        },
+        &|_| VerdictKind::Reject { reason: text.clone(), body: None },
+        &|n| VerdictKind::Fail {
             reason: text.clone(),
             retry_after_ms: None,
             body: (n == 0).then(|| Content(vec![b'y'; 64 * 1024])),
         },
-        &|_| Said::Progress { text: line.clone() },
-        &|n| Said::Ask {
+        &|_| VerdictKind::Progress { text: line.clone() },
+        &|n| VerdictKind::Ask {
             requests: (0..8)
-                .map(|m| SubAsk {
+                .map(|m| NewSubRequest {
                     channel: "zags".into(),
                     kind: "sub".into(),
                     key: "🀄".repeat(64),
@@ -187,7 +191,7 @@ fn no_call_makes_more_than_a_commit_holds() {
         request += 1;
         let (exchanged, bytes) = full.exchange(request, verdicts.collect(), 64);
         assert!(bytes <= 248 * 1024, "round {round} makes {bytes} bytes");
-        told += exchanged.results.iter().filter(|result| result.reason == "CALL_FULL").count();
+        refused += exchanged.results.iter().filter(|result| result.reason == "CALL_FULL").count();
         let reasons = exchanged.results.iter().map(|result| result.reason.as_str());
         assert!(
             reasons.clone().all(|reason| ["", "CALL_FULL"].contains(&reason)),
@@ -199,7 +203,7 @@ fn no_call_makes_more_than_a_commit_holds() {
             held.push((message.id.clone(), token));
         }
     }
-    assert!(told > 0, "nothing was ever too much");
+    assert!(refused > 0, "nothing was ever too much");
 }
 
 /// Messages with answered subrequests are the largest. However many are dispatched, expire or are discarded
@@ -221,14 +225,14 @@ fn answers_of_others_fit_a_commit_however_many_move() {
     };
     let left = |full: &Full, state: &str| full.channel.messages().filter(|m| m.state.name() == state).count();
 
-    let mut handed = Full::new(of(3));
-    handed.fill(8, |_| MessageState::Ready);
+    let mut dispatched = Full::new(of(3));
+    dispatched.fill(8, |_| MessageState::Ready);
     for request in 0..8 {
-        let (exchanged, bytes) = handed.exchange(request, Vec::new(), 64);
+        let (exchanged, bytes) = dispatched.exchange(request, Vec::new(), 64);
         assert!(bytes <= 248 * 1024, "{bytes} bytes");
-        assert!(!exchanged.handed.is_empty() || left(&handed, "ready") == 0, "it stands still");
+        assert!(!exchanged.handed.is_empty() || left(&dispatched, "ready") == 0, "it stands still");
     }
-    assert_eq!(left(&handed, "out"), 8);
+    assert_eq!(left(&dispatched, "out"), 8);
 
     for why in [Lapse::Unheard, Lapse::Overdue, Lapse::Gone] {
         for attempts in [1, 3] {
@@ -256,7 +260,7 @@ fn answers_of_others_fit_a_commit_however_many_move() {
     let (mut request, mut moved) = (0, 0);
     while left(&given_up, "dead") > 0 {
         request += 1;
-        let command = Command::Discard { which: Which::Oldest(64), reason: reason.clone() };
+        let command = Command::Discard { which: Selection::Oldest(64), reason: reason.clone() };
         let (reply, bytes) = given_up.decide(request, &command);
         assert!(bytes <= 248 * 1024, "{bytes} bytes");
         let Reply::Moved { count: count @ 1.., left: rest } = reply else { panic!("{reply:?}") };
@@ -275,15 +279,18 @@ fn each_delivery_has_its_reports() {
         let (exchanged, _) = full.exchange(delivery * 100, Vec::new(), 1);
         let MessageState::Out { token, .. } = exchanged.handed[0].state else { panic!("it is handed out") };
         let id = exchanged.handed[0].id.clone();
-        let mut say = |n: u128, said: Said| {
+        let mut say = |n: u128, said: VerdictKind| {
             let verdict = Verdict { id: id.clone(), token, said };
             full.exchange(delivery * 100 + n, vec![verdict], 1).0.results[0].reason.clone()
         };
         for n in 1..=u128::from(PROGRESS_MAX) {
-            assert_eq!(say(n, Said::Progress { text: String::new() }), "");
+            assert_eq!(say(n, VerdictKind::Progress { text: String::new() }), "");
         }
-        assert_eq!(say(80, Said::Progress { text: String::new() }), "PROGRESS_LIMIT");
-        assert_eq!(say(90, Said::Fail { reason: "нет связи".into(), retry_after_ms: None, body: None }), "");
+        assert_eq!(say(80, VerdictKind::Progress { text: String::new() }), "PROGRESS_LIMIT");
+        assert_eq!(
+            say(90, VerdictKind::Fail { reason: "нет связи".into(), retry_after_ms: None, body: None }),
+            ""
+        );
         full.world.now_ms += 60_000;
     }
 }
@@ -306,7 +313,7 @@ fn the_oldest_is_known_behind_any_number_of_dead_letters() {
     full.world.now_ms += 60_000;
     full.add(5_001, "", "");
     assert_eq!(oldest(&full), Some(began + 60_000));
-    full.decide(1, &Command::Redrive { which: Which::Named(vec!["a.7".into()]) });
+    full.decide(1, &Command::Redrive { which: Selection::Named(vec!["a.7".into()]) });
     assert_eq!(oldest(&full), Some(began), "it has waited since it came");
     full.decide(2, &Command::Configure { settings: Box::new(settings(1)) });
     assert_eq!(oldest(&full), Some(began), "other settings change nothing of it");
@@ -326,7 +333,7 @@ fn what_came_with_failed_attempts_is_bounded() {
         full.world.now_ms += 1_000;
         let (exchanged, _) = full.exchange(2 * n, Vec::new(), 1);
         let MessageState::Out { token, .. } = exchanged.handed[0].state else { panic!("it is handed out") };
-        let said = Said::Fail {
+        let said = VerdictKind::Fail {
             reason: "HTTP 503".into(),
             retry_after_ms: None,
             body: Some(Content(body.as_bytes().to_vec())),

@@ -13,11 +13,12 @@ use crate::entities::{
     world::{World, origin},
 };
 use okno_domain::{
-    case::{self, AskBody, ExchangeState, Step},
-    catalogue::{Ask, AskOrder, AskRequest, Process, Text, Wait},
+    case::{self, ExchangeState, RequestBody, Step},
+    catalogue::{GroupSpec, Process, RequestSpec, SendOrder, Text, Wait},
     channel::{
-        Breaker, BreakerSettings, Channel, Command, Exchanged, Lapse, Lapsed, MessageState, Mode, NewLetter,
-        Order, Outgoing, Rate, Reply, Retry, Said, Settings, SubAsk, Take, Token, Verdict, Which,
+        Breaker, BreakerSettings, Channel, Command, Exchanged, Lapse, Lapsed, MessageState, Mode, NewInbound,
+        NewSubRequest, Order, Outgoing, Rate, Reply, Retry, Selection, Settings, Take, Token, Verdict,
+        VerdictKind,
     },
     entity::{EntityRef, Kind},
     exchange::Content,
@@ -52,9 +53,9 @@ struct Run {
     last_token: BTreeMap<&'static str, u64>,
 }
 
-fn ask(code: &str, wait: Wait, order: AskOrder, blocking: bool) -> Ask {
-    let request = |channel: &str| AskRequest { channel: channel.into(), kind: "facts".into() };
-    Ask {
+fn ask(code: &str, wait: Wait, order: SendOrder, blocking: bool) -> GroupSpec {
+    let request = |channel: &str| RequestSpec { channel: channel.into(), kind: "facts".into() };
+    GroupSpec {
         code: code.into(),
         title: Text { ru: "Сведения".into(), en: "Facts".into() },
         requests: vec![request("egrn"), request("egrn"), request("zags")],
@@ -69,10 +70,10 @@ fn ask(code: &str, wait: Wait, order: AskOrder, blocking: bool) -> Ask {
 /// Returns a process with one request group for each combination of wait and order.
 pub fn process() -> Process {
     let asks = vec![
-        ask("all", Wait::All, AskOrder::Parallel, true),
-        ask("any", Wait::Any, AskOrder::Parallel, true),
-        ask("turn", Wait::All, AskOrder::Sequential, true),
-        ask("turn-any", Wait::Any, AskOrder::Sequential, false),
+        ask("all", Wait::All, SendOrder::Parallel, true),
+        ask("any", Wait::Any, SendOrder::Parallel, true),
+        ask("turn", Wait::All, SendOrder::Sequential, true),
+        ask("turn-any", Wait::Any, SendOrder::Sequential, false),
     ];
     Process { module: "egrn".into(), service: "paper".into(), asks, claimed: Vec::new() }
 }
@@ -135,7 +136,7 @@ impl Run {
             self.cases.push(id);
         }
         let Some(id) = self.cases.get(x % self.cases.len().max(1)).cloned() else { return };
-        let bodies = (0..3).map(|n| AskBody {
+        let bodies = (0..3).map(|n| RequestBody {
             subject: "о чём-то".into(),
             key: KEYS[(x + y + n) % 3].into(),
             body: Content(format!("{id} {x} {y} {n}").into_bytes()),
@@ -261,19 +262,19 @@ impl Run {
             self.delivered[self.delivered.len() - 1 - back].clone();
         let other = CHANNELS[usize::from(channel == CHANNELS[0])];
         let said = match y % 8 {
-            0 | 1 => Said::Complete {
+            0 | 1 => VerdictKind::Complete {
                 summary: "да".into(),
                 body: Some(Content(format!("{id} {x}").into_bytes())),
             },
-            2 | 3 => Said::Fail {
+            2 | 3 => VerdictKind::Fail {
                 reason: "нет связи".into(),
                 retry_after_ms: x.is_multiple_of(2).then_some(1_500),
                 body: (y % 8 == 3).then(|| Content(format!("занято {id} {}", x % 5).into_bytes())),
             },
-            4 => Said::Reject { reason: "нет".into(), body: None },
-            5 => Said::Progress { text: "идёт".into() },
-            6 => Said::Ask {
-                requests: vec![SubAsk {
+            4 => VerdictKind::Reject { reason: "нет".into(), body: None },
+            5 => VerdictKind::Progress { text: "идёт".into() },
+            6 => VerdictKind::Ask {
+                requests: vec![NewSubRequest {
                     channel: if x.is_multiple_of(4) { "nowhere" } else { other }.into(),
                     kind: "sub".into(),
                     key: KEYS[x % 3].into(),
@@ -282,7 +283,7 @@ impl Run {
                     expires_ms: Some(5_000),
                 }],
             },
-            _ => Said::Complete { summary: "да".into(), body: None },
+            _ => VerdictKind::Complete { summary: "да".into(), body: None },
         };
         if x.is_multiple_of(11) {
             id = self.delivered[x % self.delivered.len()].id.clone();
@@ -338,8 +339,8 @@ impl Run {
             0 => Command::Steer { mode: Mode::Paused, reason: "пауза".into() },
             1 => Command::Steer { mode: Mode::Draining, reason: "конец".into() },
             2 | 3 => Command::Steer { mode: Mode::Open, reason: String::new() },
-            4 => Command::Redrive { which: Which::Oldest(2) },
-            _ => Command::Discard { which: Which::Oldest(1), reason: "довольно".into() },
+            4 => Command::Redrive { which: Selection::Oldest(2) },
+            _ => Command::Discard { which: Selection::Oldest(1), reason: "довольно".into() },
         };
         self.world.channel(channel, &command).expect("an administrator may");
     }
@@ -347,7 +348,7 @@ impl Run {
     fn letter(&mut self, channel: &'static str, x: usize, y: usize) {
         self.world.origin = origin("connector", "one", "");
         let about = self.cases.get(y % (CASES_MAX + 1)).cloned().unwrap_or_default();
-        let letter = NewLetter {
+        let letter = NewInbound {
             outside_id: format!("out-{}", x % 6),
             about,
             kind: "notice".into(),
@@ -355,11 +356,11 @@ impl Run {
             body: Content(format!("письмо {}", x % 6).into_bytes()),
         };
         let known =
-            self.world.channels[channel].state.letters().any(|known| known.outside_id == letter.outside_id);
+            self.world.channels[channel].state.inbound().any(|known| known.outside_id == letter.outside_id);
         let reply = self.world.channel(channel, &Command::Receive { letters: vec![letter] });
         let Ok(Reply::Received { results }) = reply else { panic!("{reply:?}") };
         assert_eq!(results[0].duplicate, known);
-        for letter in self.world.channels[channel].state.letters() {
+        for letter in self.world.channels[channel].state.inbound() {
             assert!(self.world.body(&letter.body).is_some(), "a letter that is known is there");
         }
     }
@@ -430,7 +431,7 @@ impl Run {
             let mut moved = 0;
             for channel in CHANNELS {
                 self.world.origin = origin("admin", "root", "");
-                let redrive = Command::Redrive { which: Which::Oldest(64) };
+                let redrive = Command::Redrive { which: Selection::Oldest(64) };
                 self.world.channel(channel, &redrive).expect("an administrator may");
                 while self.take(channel, "one", 8) > 0 {
                     moved += 1;
@@ -442,7 +443,7 @@ impl Run {
                         .collect();
                     for (id, token) in held {
                         let body = Some(Content(format!("наконец {id}").into_bytes()));
-                        let said = Said::Complete { summary: String::new(), body };
+                        let said = VerdictKind::Complete { summary: String::new(), body };
                         let verdict = Verdict { id, token, said };
                         self.exchange(channel, "one", vec![verdict], Take::default()).expect("it counts");
                         self.check();
@@ -470,10 +471,10 @@ impl Run {
                     assert!(self.world.body(body).is_some(), "{exchange:?}");
                 }
             }
-            assert!(case.askings().all(|asking| asking.state != case::AskingState::Open));
+            assert!(case.request_groups().all(|asking| asking.state != case::GroupState::Open));
             assert_eq!(case.head().requests_open, 0);
             assert_eq!(case.state(), case::State::Accepted, "nothing holds it up");
-            assert!(case.letters().all(|letter| self.world.body(&letter.letter.body).is_some()));
+            assert!(case.inbound_messages().all(|letter| self.world.body(&letter.letter.body).is_some()));
         }
         assert!(self.world.requested.keys().all(|id| self.world.answered.contains_key(id)));
     }

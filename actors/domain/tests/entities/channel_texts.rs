@@ -7,8 +7,8 @@ use crate::entities::{
     world::{World, origin},
 };
 use okno_domain::{
-    case::{self, AskBody, Step},
-    channel::{Command, MessageState, NewLetter, Reply, Said, SubAsk, Take, Verdict},
+    case::{self, RequestBody, Step},
+    channel::{Command, MessageState, NewInbound, NewSubRequest, Reply, Take, Verdict, VerdictKind},
     exchange::Content,
     validators::expect_line,
 };
@@ -43,8 +43,11 @@ fn what_leaves_for_other_systems_is_refused_where_it_comes_in() {
 
     // An officer supplies a request's subject and ordering key.
     let ask = |subject: &str, key: &str| {
-        let body =
-            |_| AskBody { subject: subject.into(), key: key.into(), body: Content(b"who owns it".to_vec()) };
+        let body = |_| RequestBody {
+            subject: subject.into(),
+            key: key.into(),
+            body: Content(b"who owns it".to_vec()),
+        };
         case::Command::Ask { code: "all".into(), bodies: (0..3).map(body).collect() }
     };
     for bad in BAD {
@@ -67,8 +70,8 @@ fn what_leaves_for_other_systems_is_refused_where_it_comes_in() {
         verdicts: vec![Verdict {
             id: message.id.clone(),
             token,
-            said: Said::Ask {
-                requests: vec![SubAsk {
+            said: VerdictKind::Ask {
+                requests: vec![NewSubRequest {
                     channel: "zags".into(),
                     kind: kind.into(),
                     key: key.into(),
@@ -82,7 +85,7 @@ fn what_leaves_for_other_systems_is_refused_where_it_comes_in() {
     };
     // A connector also supplies the texts of an inbound message.
     let letter = |outside_id: &str, about: &str, kind: &str, subject: &str| Command::Receive {
-        letters: vec![NewLetter {
+        letters: vec![NewInbound {
             outside_id: outside_id.into(),
             about: about.into(),
             kind: kind.into(),
@@ -107,7 +110,7 @@ fn what_leaves_for_other_systems_is_refused_where_it_comes_in() {
     }
     let there = &world.channels["egrn"].state;
     assert!(matches!(there.message(&message.id).map(|m| &m.state), Some(MessageState::Out { .. })));
-    assert_eq!(there.letters().count(), 0);
+    assert_eq!(there.inbound().count(), 0);
     world.channel("egrn", &sub("act", "k", "о чём-то")).expect("one line each");
     world.channel("egrn", &letter("1", "", "notice", "письмо")).expect("one line each");
 }

@@ -7,7 +7,7 @@
 //!   process to the service `paper`.
 //! - `ask CASE CODE bodies=a,b keys=k,l` and `give-up CASE N` send and abandon a request group.
 //! - `take CHANNEL N bytes=` and `settle CHANNEL VERDICT… take=N` act as a connector. A verdict is
-//!   `SAID:MESSAGE:TEXT:MORE`, e.g. `complete:c.1:текст:body`, `fail:c.1:why:5000:body`, `reject:c.1:why`,
+//!   `NOTICE_ATTEMPT:MESSAGE:TEXT:MORE`, e.g. `complete:c.1:текст:body`, `fail:c.1:why:5000:body`, `reject:c.1:why`,
 //!   `progress:c.1:text` or `sub:c.1:CHANNEL/KIND:body`. It uses the latest delivery's token unless `@G.T.S`
 //!   gives another.
 //! - `lapse CHANNEL MESSAGE unheard|overdue|gone [term=N]` reports an expired lease, as the leader of the
@@ -24,12 +24,12 @@ use crate::entities::{
     world::{World, local},
 };
 use okno_domain::{
-    case::{self, AskBody, Case},
-    catalogue::{Ask, AskOrder, AskRequest, Process, Text, Wait},
+    case::{self, Case, RequestBody},
+    catalogue::{GroupSpec, Process, RequestSpec, SendOrder, Text, Wait},
     channel::{
-        Breaker, BreakerSettings, Channel, Command, Exchanged, Inbound, Lapse, Lapsed, Lapses, LetterState,
-        MessageState, Mode, NewLetter, Order, Outgoing, Rate, Reply, Retry, Said, Settings, SubAsk, Take,
-        Token, Verdict, Which,
+        Breaker, BreakerSettings, Channel, Command, Exchanged, Inbound, InboundState, Lapse, Lapsed, Lapses,
+        MessageState, Mode, NewInbound, NewSubRequest, Order, Outgoing, Rate, Reply, Retry, Selection,
+        Settings, Take, Token, Verdict, VerdictKind,
     },
     entity::Entity,
     exchange::{Content, hex, sha256},
@@ -108,7 +108,7 @@ pub fn run(
             Command::Lapse { lapsed: vec![Lapsed { token: token_of(state, &id), id, why }], term }
         }
         "letter" => Command::Receive {
-            letters: vec![NewLetter {
+            letters: vec![NewInbound {
                 outside_id: args.next()?.into(),
                 about: message_id(names, args.take("about")),
                 kind: "notice".into(),
@@ -149,7 +149,7 @@ fn case_command(
     let command = if name == "ask" {
         let code = args.next()?.to_owned();
         let keys = args.list("keys");
-        let bodies = args.list("bodies").into_iter().enumerate().map(|(n, body)| AskBody {
+        let bodies = args.list("bodies").into_iter().enumerate().map(|(n, body)| RequestBody {
             subject: format!("запрос {}", n + 1),
             key: keys.get(n).cloned().unwrap_or_default(),
             body: Content(body.into_bytes()),
@@ -210,14 +210,14 @@ fn settings(args: &mut Args<'_>) -> Result<Settings, Box<dyn Error>> {
 fn process(args: &mut Args<'_>) -> Result<Arc<Process>, Box<dyn Error>> {
     let requests = args.list("requests").into_iter().filter_map(|request| {
         let (channel, kind) = request.split_once(':')?;
-        Some(AskRequest { channel: channel.into(), kind: kind.into() })
+        Some(RequestSpec { channel: channel.into(), kind: kind.into() })
     });
-    let ask = Ask {
+    let ask = GroupSpec {
         code: args.take("ask").into(),
         title: Text { ru: "Сведения".into(), en: "Facts".into() },
         requests: requests.collect(),
         wait: if args.take("wait") == "any" { Wait::Any } else { Wait::All },
-        order: if args.take("order") == "sequential" { AskOrder::Sequential } else { AskOrder::Parallel },
+        order: if args.take("order") == "sequential" { SendOrder::Sequential } else { SendOrder::Parallel },
         blocking: args.take("blocking") != "no",
         mandatory: args.take("mandatory") == "yes",
         expires_ms: args.take("expires").parse().ok(),
@@ -246,15 +246,15 @@ fn token_of(channel: &Channel, id: &str) -> Token {
     }
 }
 
-fn which(names: &Names, args: &mut Args<'_>) -> Which {
+fn which(names: &Names, args: &mut Args<'_>) -> Selection {
     if let Ok(oldest) = args.take("oldest").parse() {
-        return Which::Oldest(oldest);
+        return Selection::Oldest(oldest);
     }
     let mut ids = Vec::new();
     while let Ok(id) = args.next() {
         ids.push(message_id(names, id));
     }
-    Which::Named(ids)
+    Selection::Named(ids)
 }
 
 fn verdict(channel: &Channel, names: &Names, text: &str) -> Result<Verdict, Box<dyn Error>> {
@@ -268,18 +268,18 @@ fn verdict(channel: &Channel, names: &Names, text: &str) -> Result<Verdict, Box<
     let last = word();
     let body = Some(Content(more.clone().into_bytes())).filter(|_| !more.is_empty());
     let said = match said.as_str() {
-        "complete" => Said::Complete { summary: text, body },
-        "fail" => Said::Fail {
+        "complete" => VerdictKind::Complete { summary: text, body },
+        "fail" => VerdictKind::Fail {
             reason: text,
             retry_after_ms: more.parse().ok(),
             body: Some(Content(last.into_bytes())).filter(|body| !body.0.is_empty()),
         },
-        "reject" => Said::Reject { reason: text, body },
-        "progress" => Said::Progress { text },
+        "reject" => VerdictKind::Reject { reason: text, body },
+        "progress" => VerdictKind::Progress { text },
         "sub" => {
             let (channel, kind) = text.split_once('/').ok_or("channel/kind")?;
-            Said::Ask {
-                requests: vec![SubAsk {
+            VerdictKind::Ask {
+                requests: vec![NewSubRequest {
                     channel: channel.into(),
                     kind: kind.into(),
                     key: String::new(),
@@ -389,10 +389,10 @@ fn show_channel(world: &World, channel: &Channel) -> String {
     for message in channel.messages() {
         text.push_str(&format!("{}\n", show_message(world, message)));
     }
-    for letter in channel.letters() {
+    for letter in channel.inbound() {
         let more = match &letter.state {
-            LetterState::Routing { case } | LetterState::Taken { case, .. } => world.show_id(case),
-            LetterState::Parked { reason, .. } | LetterState::Dropped { reason, .. } => reason.clone(),
+            InboundState::Routing { case } | InboundState::Taken { case, .. } => world.show_id(case),
+            InboundState::Parked { reason, .. } | InboundState::Dropped { reason, .. } => reason.clone(),
         };
         text.push_str(&format!(
             "letter {} {} {} {more}\n",
@@ -405,8 +405,8 @@ fn show_channel(world: &World, channel: &Channel) -> String {
 }
 
 /// Appends a case's request groups, exchanges and inbound messages to a transcript.
-pub fn show_dealings(case: &Case, text: &mut String) {
-    for asking in case.askings() {
+pub fn show_traffic(case: &Case, text: &mut String) {
+    for asking in case.request_groups() {
         text.push_str(&format!(
             "ask {} {} waits for {} of {:?}: {}\n",
             asking.number,
@@ -434,7 +434,7 @@ pub fn show_dealings(case: &Case, text: &mut String) {
         }
         text.push_str(&format!("{line}\n"));
     }
-    for letter in case.letters() {
+    for letter in case.inbound_messages() {
         let forgotten = if letter.forgotten { ", forgotten" } else { "" };
         text.push_str(&format!(
             "letter {} by {} {} at {}{forgotten}\n",

@@ -7,7 +7,7 @@ use okno_domain::{
     level,
 };
 
-fn resting(seen: Seen, change: Command) -> Command {
+fn conditional(seen: Seen, change: Command) -> Command {
     Command::Resting { seen, change: Box::new(change) }
 }
 
@@ -19,24 +19,24 @@ fn a_change_is_refused_when_the_entry_is_not_what_its_giver_has_seen() {
     let put = |name: &str| Command::PutOffice(Office { name: name.into(), ..first.clone() });
     let seen = Seen::As(vec![Part::Office(first.clone().into())]);
 
-    assert_eq!(world.directory(&resting(seen.clone(), put("Первая"))), Ok(Reply::Version(5)));
+    assert_eq!(world.directory(&conditional(seen.clone(), put("Первая"))), Ok(Reply::Version(5)));
     let refused =
-        world.directory(&resting(seen.clone(), put("Вторая"))).expect_err("it has another name now");
+        world.directory(&conditional(seen.clone(), put("Вторая"))).expect_err("it has another name now");
     assert_eq!((refused.reason.as_ref(), refused.details["version"].as_str()), ("ENTRY_CHANGED", "5"));
-    assert!(world.directory(&resting(Seen::Outdated, put("Вторая"))).is_err());
-    let again = world.directory(&resting(seen.clone(), put("Первая")));
+    assert!(world.directory(&conditional(Seen::Outdated, put("Вторая"))).is_err());
+    let again = world.directory(&conditional(seen.clone(), put("Первая")));
     assert_eq!(again, Ok(Reply::Version(5)), "the same save, sent again, changes nothing");
 
     // Conditional changes also cover creating and removing an entry.
     let office = Command::PutOffice(Office { code: "new".into(), ..first.clone() });
-    assert_eq!(world.directory(&resting(Seen::As(Vec::new()), office)), Ok(Reply::Version(6)));
+    assert_eq!(world.directory(&conditional(Seen::As(Vec::new()), office)), Ok(Reply::Version(6)));
     let other =
         Command::PutOffice(Office { code: "new".into(), address: "Дальняя, 1".into(), ..first });
-    assert!(world.directory(&resting(Seen::As(Vec::new()), other)).is_err(), "somebody else has made it");
+    assert!(world.directory(&conditional(Seen::As(Vec::new()), other)).is_err(), "somebody else has made it");
     let remove = Command::RemoveOffice { code: "new".into() };
-    assert!(world.directory(&resting(seen, remove.clone())).is_err());
+    assert!(world.directory(&conditional(seen, remove.clone())).is_err());
     let now = world.directory.state.part("office:new").into_iter().collect();
-    assert_eq!(world.directory(&resting(Seen::As(now), remove)), Ok(Reply::Version(7)));
+    assert_eq!(world.directory(&conditional(Seen::As(now), remove)), Ok(Reply::Version(7)));
 }
 
 #[test]

@@ -6,13 +6,14 @@ use crate::entities::{
     world::{World, origin},
 };
 use okno_domain::{
-    case::{self, AskBody, Case, Opening, Step},
-    catalogue::{Ask, AskOrder, AskRequest, Process, SourceFile, Text, Wait},
-    channel::{self, MessageState, Mode, Said, Take, Verdict},
+    case::{self, Case, Opening, RequestBody, Step},
+    catalogue::{GroupSpec, Process, RequestSpec, SendOrder, SourceFile, Text, Wait},
+    channel::{self, MessageState, Mode, Take, Verdict, VerdictKind},
     entity::{Entity, Kind},
     exchange::Content,
     feed::{
-        self, Batch, Feed, Gathering, HELD_MAX, Item, Journal, OUT_MAX, Part, REST_MS, Root, Source, Visit,
+        self, Batch, BatchBuilder, Feed, HELD_MAX, Item, Journal, OUT_MAX, PAUSE_MS, Part, Root, Source,
+        Visit,
     },
     level,
     people::{Applicant, IdentityDocument},
@@ -89,7 +90,7 @@ impl Scene {
     fn batch(&mut self, source: Source) -> Batch {
         let (root, facts) = (self.root(source), self.world.held::<Feed>("facts").state.clone());
         let seen = Seen(&self.world, facts);
-        let mut gathering = Gathering::new(source, &root, &seen, &self.world.directory.state);
+        let mut gathering = BatchBuilder::new(source, &root, &seen, &self.world.directory.state);
         for (index, (time_ms, entity, events)) in
             (1..).zip(self.world.journal.iter().flatten()).skip(root.cursor as usize)
         {
@@ -113,7 +114,7 @@ impl Scene {
 
     /// Acts as a connector that gives this verdict on every available message, newest first. Returns their
     /// bodies.
-    fn work(&mut self, said: &Said) -> Vec<Value> {
+    fn work(&mut self, said: &VerdictKind) -> Vec<Value> {
         let mut bodies = Vec::new();
         loop {
             self.world.origin = origin("connector", "smev-1", "one");
@@ -138,7 +139,7 @@ impl Scene {
         }
     }
 
-    fn told(&mut self, source: Source) -> Vec<Value> {
+    fn reported(&mut self, source: Source) -> Vec<Value> {
         self.follow(source);
         self.work(&done())
     }
@@ -189,8 +190,8 @@ impl Scene {
     }
 }
 
-fn done() -> Said {
-    Said::Complete { summary: "принято".into(), body: Some(Content(b"{}".to_vec())) }
+fn done() -> VerdictKind {
+    VerdictKind::Complete { summary: "принято".into(), body: Some(Content(b"{}".to_vec())) }
 }
 
 fn to_the_end() -> [Step; 4] {
@@ -245,7 +246,7 @@ fn a_visit_and_its_case_are_told_in_order_each_fact_linked_to_the_one_before() {
     let reason = scene.world.catalogue.service("paper").unwrap().suspensions[0].code.clone();
     scene.steps(&case, [Step::Suspend { reason, term: None }, Step::Resume { note: String::new() }]);
     scene.steps(&case, to_the_end());
-    let facts = scene.told(Source::Facts);
+    let facts = scene.reported(Source::Facts);
     assert_eq!(
         story(&facts),
         [
@@ -297,7 +298,7 @@ fn what_did_not_happen_or_happened_before_the_feed_is_not_told() {
 
     scene.call(&early);
     scene.finish(&early, VisitOutcome::NoShow);
-    assert_eq!(story(&scene.told(Source::Facts)), ["called", "attendance false < called"]);
+    assert_eq!(story(&scene.reported(Source::Facts)), ["called", "attendance false < called"]);
 
     // The visitor is redirected, served again, and still at the window when the day ends.
     let ticket = scene.ticket();
@@ -309,7 +310,7 @@ fn what_did_not_happen_or_happened_before_the_feed_is_not_told() {
     });
     scene.receive(&ticket);
     scene.world.advance_to(scene.world.now_ms + DAY_MS);
-    let told = story(&scene.told(Source::Facts));
+    let told = story(&scene.reported(Source::Facts));
     assert_eq!(
         told[5..],
         [
@@ -326,20 +327,20 @@ fn what_did_not_happen_or_happened_before_the_feed_is_not_told() {
     scene.steps(&draft, [withdraw()]);
     scene.world.advance_to(scene.world.now_ms + 100 * DAY_MS);
     scene.steps(&old, [withdraw()]);
-    assert_eq!(story(&scene.told(Source::Facts)), ["service-ended withdrawn true"]);
+    assert_eq!(story(&scene.reported(Source::Facts)), ["service-ended withdrawn true"]);
 }
 
 #[test]
 fn a_request_is_a_fact_when_it_leaves_and_a_look_into_the_addresses_is_none() {
     let mut scene = Scene::new();
     let requests = ["gar.address", "fns.egrul", "fns.egrip"]
-        .map(|kind| AskRequest { channel: "smev".into(), kind: kind.into() });
-    let ask = Ask {
+        .map(|kind| RequestSpec { channel: "smev".into(), kind: kind.into() });
+    let ask = GroupSpec {
         code: "all".into(),
         title: Text { ru: "Все".into(), en: "All".into() },
         requests: requests.into(),
         wait: Wait::All,
-        order: AskOrder::Sequential,
+        order: SendOrder::Sequential,
         blocking: true,
         mandatory: false,
         expires_ms: None,
@@ -354,28 +355,28 @@ fn a_request_is_a_fact_when_it_leaves_and_a_look_into_the_addresses_is_none() {
     let case = scene.open(person(), None);
     scene.steps(&case, [Step::Accept]);
     scene.install(FACTS, true);
-    let body = AskBody { subject: "Запрос".into(), key: "k".into(), body: Content(b"{}".to_vec()) };
+    let body = RequestBody { subject: "Запрос".into(), key: "k".into(), body: Content(b"{}".to_vec()) };
     scene
         .officer()
         .case(&case, &case::Command::Ask { code: "all".into(), bodies: vec![body.clone(); 3] })
         .unwrap();
     assert_eq!(scene.batch(Source::Facts).items, []);
     assert_eq!(scene.work(&done()).len(), 3);
-    let facts = scene.told(Source::Facts);
+    let facts = scene.reported(Source::Facts);
     assert_eq!(story(&facts), ["request-sent electronic", "request-sent electronic < request-sent"]);
     assert_eq!([&facts[0]["details"]["kind"], &facts[1]["details"]["kind"]], ["fns.egrul", "fns.egrip"]);
 
     // An accepted set is reported once. A rejected one is sent again by courier.
-    let requests = vec![AskRequest { channel: "smev".into(), kind: case::handover::SET_KIND.into() }];
-    let asks = vec![Ask { code: "set".into(), requests, blocking: false, ..ask }];
+    let requests = vec![RequestSpec { channel: "smev".into(), kind: case::handover::SET_KIND.into() }];
+    let asks = vec![GroupSpec { code: "set".into(), requests, blocking: false, ..ask }];
     let process = Process { module: "smev".into(), service: "paper".into(), asks, claimed: Vec::new() };
     scene.world.processes(&[Arc::new(process)]).unwrap();
-    let refused = Said::Reject { reason: "не та форма".into(), body: None };
+    let refused = VerdictKind::Reject { reason: "не та форма".into(), body: None };
     for (said, expected) in [(done(), &["electronic"][..]), (refused, &["electronic", "courier"][..])] {
         let case = scene.open(person(), None);
         scene.steps(&case, [Step::Accept]);
         let service = scene.world.catalogue.service("paper").unwrap();
-        let documents = scene.world.cases[&case].state.set(service, case::set::Way::Channel).documents;
+        let documents = scene.world.cases[&case].state.set(service, case::set::Medium::Channel).documents;
         let (code, reason) = ("set".into(), "донесут".into());
         let dispatch = case::handover::Dispatch { code, reason, documents, bodies: vec![body.clone()] };
         scene.officer().case(&case, &case::Command::SendSet(Box::new(dispatch))).unwrap();
@@ -384,7 +385,7 @@ fn a_request_is_a_fact_when_it_leaves_and_a_look_into_the_addresses_is_none() {
             scene.steps(&case, [Step::SendToAuthority { register_number: "1".into() }]);
         }
         assert_eq!(scene.world.cases[&case].state.state(), case::State::AtAuthority);
-        let facts = scene.told(Source::Facts);
+        let facts = scene.reported(Source::Facts);
         let ways: Vec<_> = facts.iter().filter_map(|fact| fact["details"]["way"].as_str()).collect();
         assert_eq!(ways, expected);
     }
@@ -406,9 +407,9 @@ fn the_portal_is_told_each_state_once_and_the_applicant_only_with_the_first() {
     // While the feed is disabled, nothing is sent and nothing is lost.
     scene.install(STATUSES, false);
     scene.steps(&new, to_the_end().into_iter().chain([Step::Archive]));
-    assert_eq!(scene.told(Source::Statuses), Vec::<Value>::new());
+    assert_eq!(scene.reported(Source::Statuses), Vec::<Value>::new());
     scene.install(STATUSES, true);
-    let told = scene.told(Source::Statuses);
+    let told = scene.reported(Source::Statuses);
     let states: Vec<_> = told
         .iter()
         .map(|one| (one["state"].as_str().unwrap(), one["first"] == true, one["applicant"].is_object()))
@@ -420,7 +421,7 @@ fn the_portal_is_told_each_state_once_and_the_applicant_only_with_the_first() {
     assert_eq!(told[4]["number"], scene.world.cases[&new].state.head().number.unwrap().to_string());
 
     scene.steps(&old, to_the_end().into_iter().take(1));
-    let [first] = &scene.told(Source::Statuses)[..] else { panic!("one status") };
+    let [first] = &scene.reported(Source::Statuses)[..] else { panic!("one status") };
     assert_eq!(
         (&first["first"], &first["accepted_at"]),
         (&true.into(), &"2026-03-02T10:02:00.000+07:00".into())
@@ -452,7 +453,7 @@ fn a_channel_that_is_full_draining_or_slow_loses_nothing_and_keeps_the_order() {
     scene.steer(&channel::Command::Steer { mode: Mode::Open, reason: String::new() });
     let mut facts = Vec::new();
     for _ in 0..30 {
-        scene.world.advance_to(scene.world.now_ms + REST_MS);
+        scene.world.advance_to(scene.world.now_ms + PAUSE_MS);
         facts.extend(scene.work(&done()));
     }
     assert_eq!(story(&facts).iter().filter(|line| line.contains('<')).count(), 25);
@@ -461,7 +462,7 @@ fn a_channel_that_is_full_draining_or_slow_loses_nothing_and_keeps_the_order() {
     // Messages that the external system rejects are counted and block nothing.
     scene.ticket();
     scene.follow(Source::Facts);
-    assert_eq!(scene.work(&Said::Reject { reason: "нет".into(), body: None }).len(), 2);
+    assert_eq!(scene.work(&VerdictKind::Reject { reason: "нет".into(), body: None }).len(), 2);
     assert_eq!((scene.root(Source::Facts).given_up, scene.root(Source::Facts).held), (2, 0));
 }
 

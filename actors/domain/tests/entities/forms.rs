@@ -24,7 +24,7 @@ fn versions_of_a_template_stay_and_are_not_written_over() {
     let mut world = World::with_office();
     let give = |world: &mut World, command| world.give::<Form>("receipt", &command).map_err(|no| no.reason);
     assert_eq!(give(&mut world, put("один", None)).unwrap_err(), "FEATURE_LEVEL_LOW");
-    world.level = level::PAPERS;
+    world.level = level::DOCUMENTS;
     assert_eq!(give(&mut world, put("один", None)).unwrap_err(), "ACCESS_DENIED", "an officer");
     world.origin = origin("admin", "root", "");
     assert_eq!(give(&mut world, Command::Reset), Ok(Reply::Version(0)), "nothing to take back");
@@ -54,7 +54,7 @@ fn file(n: usize, media: Media) -> FileRef {
 #[test]
 fn a_case_records_each_sheet_once_and_holds_its_files() {
     let mut world = World::with_office();
-    world.level = level::PAPERS;
+    world.level = level::DOCUMENTS;
     let (id, _) = world.open(&Opening::new("tikhaya", "paper", [person()]).into());
     let withdraw = case::Command::Advance { step: Step::Withdraw { reason: "передумала".into() } };
     world.case(&id, &withdraw).unwrap();

@@ -3,11 +3,11 @@
 
 use crate::entities::world::{World, origin};
 use okno_domain::{
-    case::{Case, Command, DocumentForm, Opening, Reply, State, Step, kinds::KindsAsk},
-    catalogue::{self, AskOrder, Problem, SourceFile},
+    case::{Case, Command, DocumentForm, Opening, Reply, State, Step, kinds::KindsRequest},
+    catalogue::{self, Problem, SendOrder, SourceFile},
     channel::{self, files::Contents},
     entity::Refusal,
-    kinds::{self, Filling},
+    kinds::{self, FillContext},
     level,
     people::{
         Applicant, AuthorisedRepresentative, IdentityDocument, LegalEntity, Person, PersonName,
@@ -98,10 +98,10 @@ impl Scene {
         &self.world.cases[&self.id].state
     }
 
-    fn filling(&self) -> Filling<'_> {
+    fn filling(&self) -> FillContext<'_> {
         let World { now_ms, catalogue, directory, .. } = &self.world;
         let (case, directory) = (self.case(), &directory.state);
-        Filling {
+        FillContext {
             case,
             case_id: &self.id,
             applicant: 0,
@@ -118,7 +118,7 @@ impl Scene {
         needed.map(|offer| (offer.kind.code.as_str(), offer.applicant)).collect()
     }
 
-    fn request(&self, code: &str, typed: &[(&str, &str)]) -> Result<kinds::Request, kinds::Faults> {
+    fn request(&self, code: &str, typed: &[(&str, &str)]) -> Result<kinds::Request, kinds::FieldErrors> {
         let typed: BTreeMap<_, _> =
             typed.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         self.world.catalogue.data_kind(code).unwrap().1.request(&typed, &self.filling())
@@ -140,7 +140,7 @@ impl Scene {
         self.world.case(&self.id, command)
     }
 
-    fn ask(&mut self, requests: &[(&str, &[(&str, &str)])], order: AskOrder) -> Result<Reply, Refusal> {
+    fn ask(&mut self, requests: &[(&str, &[(&str, &str)])], order: SendOrder) -> Result<Reply, Refusal> {
         let bodies = requests.iter().map(|(code, typed)| {
             self.world
                 .catalogue
@@ -150,7 +150,7 @@ impl Scene {
                 .body(&self.request(code, typed).unwrap_or_default())
         });
         let kinds = requests.iter().map(|(code, _)| (*code).to_owned()).collect();
-        self.give(&Command::AskKinds(Box::new(KindsAsk { kinds, bodies: bodies.collect(), order })))
+        self.give(&Command::AskKinds(Box::new(KindsRequest { kinds, bodies: bodies.collect(), order })))
     }
 
     fn bring(&mut self, kind: &str) {
@@ -172,7 +172,7 @@ fn what_is_proposed_follows_service_applicant_and_documents() {
     // A kind without applicant data is offered once, a company is offered no ESIA account, and system-only
     // kinds are not offered.
     assert_eq!([of("gmp.charges-by-uin"), of("esia.register"), of("epgu.status")], [1, 1, 0]);
-    assert!(kinds::ungiven(scene.case(), &scene.world.catalogue, &offers).is_empty());
+    assert!(kinds::not_offered(scene.case(), &scene.world.catalogue, &offers).is_empty());
     scene.bring("fee");
     assert_eq!(scene.needed(), [("fns.egrul", 1)]);
 
@@ -180,7 +180,7 @@ fn what_is_proposed_follows_service_applicant_and_documents() {
 
     let mut bare = Scene::of("paper", [person()]);
     bare.install(&module("gmp", "")).unwrap();
-    let by_hand = kinds::ungiven(bare.case(), &bare.world.catalogue, &bare.filling().offers());
+    let by_hand = kinds::not_offered(bare.case(), &bare.world.catalogue, &bare.filling().offers());
     assert_eq!(by_hand.iter().map(|paper| paper.code.as_str()).collect::<Vec<_>>(), ["fee"]);
 }
 
@@ -262,10 +262,10 @@ fn fields_are_taken_as_people_type_them_and_slips_are_named() {
     assert_eq!(account, expected, "the officer's own СНИЛС, whatever is typed");
     let kind = scene.world.catalogue.data_kind("esia.restore").unwrap().1;
     let first = || scene.request("esia.restore", &[("phone", "8 900 000-00-01")]).unwrap();
-    let by = |officer_snils| kind.again(first(), &Filling { officer_snils, ..scene.filling() });
+    let by = |officer_snils| kind.for_resend(first(), &FillContext { officer_snils, ..scene.filling() });
     let colleagues = by("11223344595").unwrap();
     assert_eq!(kind.written(&colleagues)["operator_snils"].replace(['-', ' '], ""), "11223344595");
-    assert!(kind.asks_the_same(&first(), &colleagues) && by("").is_err());
+    assert!(kind.is_same_request(&first(), &colleagues) && by("").is_err());
     // A draft has no case number, and the field cannot be typed.
     let result = [("to", "MFC99"), ("outcome", "Отказ"), ("text", "нет"), ("number", "1"), ("document", "1")];
     let faults = ["number: в деле этого пока нет", "document: выберите документ дела, у которого есть файлы"];
@@ -277,38 +277,38 @@ fn requests_leave_at_once_or_in_order_and_never_twice() {
     let mut scene = Scene::of("paper", [company()]);
     let both: [(&str, &[(&str, &str)]); 2] = [("gmp.charges-by-uin", &[("uin", UIN)]), ("fns.egrul", &[])];
     let states = |scene: &Scene| scene.case().exchanges().map(|one| one.state.name()).collect::<Vec<_>>();
-    assert_eq!(scene.ask(&both, AskOrder::Sequential), Ok(Reply::Asked { asking: 1, state: State::Draft }));
+    assert_eq!(scene.ask(&both, SendOrder::Sequential), Ok(Reply::Asked { asking: 1, state: State::Draft }));
     assert_eq!(states(&scene), ["sent", "planned"]);
     let first = scene.case().exchanges().next().unwrap();
     assert_eq!(scene.world.body(&first.body), Some(format!("{{\"uin\":\"{UIN}\"}}").as_bytes()));
     assert_eq!(scene.case().requests().next().unwrap().subject, format!("Начисление по УИН: {UIN}"));
-    assert_eq!(scene.ask(&both[1..], AskOrder::Parallel).unwrap_err().reason, "ASK_OPEN");
+    assert_eq!(scene.ask(&both[1..], SendOrder::Parallel).unwrap_err().reason, "ASK_OPEN");
     scene.give(&Command::GiveUpAsk { asking: 1 }).unwrap();
-    scene.ask(&both, AskOrder::Parallel).unwrap();
+    scene.ask(&both, SendOrder::Parallel).unwrap();
     assert_eq!(states(&scene)[2..], ["sent", "sent"]);
 
     for code in ["esia.register", "epgu.status"] {
         assert_eq!(
-            scene.ask(&[(code, &[])], AskOrder::Parallel).unwrap_err().reason,
+            scene.ask(&[(code, &[])], SendOrder::Parallel).unwrap_err().reason,
             "ASK_UNKNOWN",
             "{code}"
         );
     }
-    assert_eq!(scene.ask(&[], AskOrder::Parallel).unwrap_err().reason, "FIELD_INVALID");
+    assert_eq!(scene.ask(&[], SendOrder::Parallel).unwrap_err().reason, "FIELD_INVALID");
 
     // Open requests do not prevent acceptance, but a blocking kind blocks an accepted case.
     scene.install(&module("own", &kind("own.proof", "blocking = true\nexpires_ms = 60000"))).unwrap();
     scene.bring("application");
     scene.bring("passport");
     scene.give(&Command::Advance { step: Step::Accept }).unwrap();
-    let held = scene.ask(&[("own.proof", &[])], AskOrder::Parallel);
+    let held = scene.ask(&[("own.proof", &[])], SendOrder::Parallel);
     assert_eq!(held, Ok(Reply::Asked { asking: 3, state: State::Interagency }));
     scene.world.advance_to(scene.world.now_ms + 61_000);
     assert_eq!((scene.case().state(), states(&scene)[4]), (State::Accepted, "expired"));
 
     scene.give(&Command::Advance { step: Step::Withdraw { reason: "передумал".into() } }).unwrap();
     assert_eq!(
-        scene.ask(&[("own.proof", &[])], AskOrder::Parallel).unwrap_err().reason,
+        scene.ask(&[("own.proof", &[])], SendOrder::Parallel).unwrap_err().reason,
         "CASE_STEP_IMPOSSIBLE"
     );
 }

@@ -3,7 +3,7 @@
 
 use crate::entities::world::{OFFSET_MINUTES, World, origin};
 use okno_domain::{
-    case::{self, Case, DocumentForm, Event, Life, State, Step, life},
+    case::{self, Case, DocumentForm, Event, Lifecycle, State, Step, life},
     catalogue::{DayKind, Term},
     directory::{self, Office, Person, Role, Window},
     entity::{Entity, EventMeta, Kind},
@@ -300,7 +300,7 @@ fn ended_cases_have_no_timers() {
         }
         assert!(world.timers().is_empty(), "{end} leaves {:?}", world.timers());
         let case = &world.cases[&id].state;
-        assert!(matches!(case.head().life, Life::Issued { .. } | Life::Withdrawn { .. }));
+        assert!(matches!(case.head().life, Lifecycle::Issued { .. } | Lifecycle::Withdrawn { .. }));
         assert_eq!(case.rows(None).len(), 3, "two lists and the applicant's");
         assert_ne!(case.state(), State::Accepted);
     }

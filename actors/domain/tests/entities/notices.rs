@@ -8,10 +8,10 @@ use crate::entities::{
 use okno_domain::{
     case::{
         Command, Opening, Step, inbox,
-        notices::{Addresses, Fate, NOTICES_MAX, Notice},
+        notices::{Addresses, NOTICES_MAX, Notice, NoticeStatus},
     },
     catalogue::{self, SourceFile},
-    channel::{self, MessageState, Mode, Outgoing, Said, Take, Verdict},
+    channel::{self, MessageState, Mode, Outgoing, Take, Verdict, VerdictKind},
     entity::Refusal,
     exchange::Content,
     level,
@@ -37,7 +37,7 @@ struct Scene {
 impl Scene {
     fn new() -> Self {
         let mut world = World::with_office();
-        world.level = level::PAPERS;
+        world.level = level::DOCUMENTS;
         let (case, opened) = world.open(&Opening::new("tikhaya", "paper", [person()]).into());
         opened.expect("a good case");
         let mut scene = Self { world, case };
@@ -102,14 +102,14 @@ impl Scene {
         exchanged.handed
     }
 
-    fn settle(&mut self, code: &str, message: &Outgoing, said: Said) {
+    fn settle(&mut self, code: &str, message: &Outgoing, said: VerdictKind) {
         let MessageState::Out { token, .. } = message.state else { panic!("it is out") };
         self.exchange(code, vec![Verdict { id: message.id.clone(), token, said }], 0);
     }
 
     /// Acts as a connector that takes the next message and gives this verdict. Returns the message's id and
     /// order.
-    fn work(&mut self, code: &str, said: Said) -> Option<(String, Value)> {
+    fn work(&mut self, code: &str, said: VerdictKind) -> Option<(String, Value)> {
         let message = self.exchange(code, Vec::new(), 1).pop()?;
         let order = serde_json::from_slice(self.world.body(&message.body).expect("kept")).expect("JSON");
         self.settle(code, &message, said);
@@ -120,12 +120,12 @@ impl Scene {
         self.world.cases[&self.case].state.notices().cloned().collect()
     }
 
-    fn fates(&self) -> Vec<String> {
+    fn statuses(&self) -> Vec<String> {
         let told = |notice: Notice| {
             let more = match &notice.fate {
-                Fate::Waiting { until_ms } => local(*until_ms),
-                Fate::Failed(outcome) => format!("{} {}", outcome.name(), outcome.reason()),
-                Fate::Dropped(why) => why.name().to_owned(),
+                NoticeStatus::Waiting { until_ms } => local(*until_ms),
+                NoticeStatus::Failed(outcome) => format!("{} {}", outcome.name(), outcome.reason()),
+                NoticeStatus::Dropped(why) => why.name().to_owned(),
                 _ => String::new(),
             };
             let all = format!(
@@ -149,22 +149,26 @@ fn choice(email: &str, phone: &str) -> Command {
     }))
 }
 
-fn sent() -> Said {
-    Said::Complete { summary: "250".into(), body: Some(Content(b"{}".to_vec())) }
+fn sent() -> VerdictKind {
+    VerdictKind::Complete { summary: "250".into(), body: Some(Content(b"{}".to_vec())) }
 }
 
-fn down() -> Said {
-    Said::Fail { reason: "HTTP 503".into(), retry_after_ms: None, body: Some(Content(b"busy".to_vec())) }
+fn down() -> VerdictKind {
+    VerdictKind::Fail {
+        reason: "HTTP 503".into(),
+        retry_after_ms: None,
+        body: Some(Content(b"busy".to_vec())),
+    }
 }
 
 #[test]
 fn nothing_is_sent_without_the_choice_and_a_text_message_knows_no_name() {
     let mut scene = Scene::new();
     scene.step(Step::Accept);
-    assert!(scene.fates().is_empty() && scene.world.requested.is_empty());
+    assert!(scene.statuses().is_empty() && scene.world.requested.is_empty());
 
     scene.by(("portal", "gosuslugi"), &choice(EMAIL, PHONE)).expect("a portal speaks for the applicant");
-    assert_eq!(scene.fates(), ["accepted mail sending", "accepted sms sending"]);
+    assert_eq!(scene.statuses(), ["accepted mail sending", "accepted sms sending"]);
     let (_, mail) = scene.work("mail", sent()).expect("a letter");
     let (id, sms) = scene.work("sms", sent()).expect("a text message");
     let number = scene.world.cases[&scene.case].state.head().number.expect("a number").to_string();
@@ -184,7 +188,7 @@ fn nothing_is_sent_without_the_choice_and_a_text_message_knows_no_name() {
     assert_eq!(scene.work("mail", sent()).expect("a letter").1["facts"]["reason"], "нет права");
     scene.choose("", "");
     scene.step(Step::MakeReady { note: String::new() });
-    assert_eq!(scene.fates(), ["accepted mail sent", "accepted sms sent", "refused mail sent"]);
+    assert_eq!(scene.statuses(), ["accepted mail sent", "accepted sms sent", "refused mail sent"]);
 }
 
 #[test]
@@ -200,7 +204,10 @@ fn a_notice_waits_for_the_offices_morning_and_is_dropped_if_it_became_untrue() {
     scene.at("2026-03-03T08:59");
     let dropped =
         ["accepted", "suspended", "resumed"].map(|occasion| format!("{occasion} sms dropped outdated"));
-    assert_eq!(scene.fates(), [&dropped[0], &dropped[1], &dropped[2], "ready sms waiting 2026-03-03T09:00"]);
+    assert_eq!(
+        scene.statuses(),
+        [&dropped[0], &dropped[1], &dropped[2], "ready sms waiting 2026-03-03T09:00"]
+    );
     assert!(scene.world.requested.is_empty());
     scene.at("2026-03-03T09:00");
     let (_, order) = scene.work("sms", sent()).expect("in the morning");
@@ -208,13 +215,13 @@ fn a_notice_waits_for_the_offices_morning_and_is_dropped_if_it_became_untrue() {
 
     // Nobody collects the result, so one reminder is sent five days before the last day.
     scene.at("2026-03-28T09:59");
-    assert_eq!(scene.fates().len(), 4);
+    assert_eq!(scene.statuses().len(), 4);
     scene.at("2026-03-28T10:00");
     scene.work("sms", sent()).expect("a reminder");
     scene.at("2026-04-05T10:00");
     scene.choose(EMAIL, PHONE);
     assert_eq!(
-        scene.fates()[3..],
+        scene.statuses()[3..],
         ["ready sms sent", "storage-ending sms sent"],
         "its day is over: nothing for the new address"
     );
@@ -226,20 +233,20 @@ fn a_failing_gateway_is_tried_by_day_only_and_the_case_says_why() {
     scene.choose("", PHONE);
     scene.step(Step::Accept);
     let first = scene.work("sms", down()).expect("an attempt");
-    assert_eq!(scene.fates(), ["accepted sms sending HTTP 503"]);
+    assert_eq!(scene.statuses(), ["accepted sms sending HTTP 503"]);
     scene.at("2026-03-03T03:00");
     assert_eq!(scene.work("sms", sent()), None, "a gateway that is back at night wakes nobody");
-    assert_eq!(scene.fates(), ["accepted sms waiting 2026-03-03T09:00 HTTP 503"]);
+    assert_eq!(scene.statuses(), ["accepted sms waiting 2026-03-03T09:00 HTTP 503"]);
     scene.at("2026-03-03T09:00");
     assert_eq!(scene.work("sms", down()), Some(first), "the same message");
     scene.at("2026-03-05T10:00");
-    assert_eq!(scene.fates(), ["accepted sms failed expired HTTP 503"]);
+    assert_eq!(scene.statuses(), ["accepted sms failed expired HTTP 503"]);
 
     // Choosing the address again retries the notice, but a permanent rejection is not retried.
     scene.choose("", PHONE);
-    scene.work("sms", Said::Reject { reason: "bad_number".into(), body: None }).expect("an attempt");
+    scene.work("sms", VerdictKind::Reject { reason: "bad_number".into(), body: None }).expect("an attempt");
     scene.step(Step::SendToAuthority { register_number: String::new() });
-    assert_eq!(scene.fates()[1..], ["accepted sms failed rejected bad_number"]);
+    assert_eq!(scene.statuses()[1..], ["accepted sms failed rejected bad_number"]);
 }
 
 #[test]
@@ -259,7 +266,7 @@ fn what_became_needless_is_called_back_from_the_channel() {
         "accepted sms dropped outdated",
         "ready sms dropped outdated",
     ];
-    assert_eq!(scene.fates(), fates, "the letter had left; no reminder follows the handing out");
+    assert_eq!(scene.statuses(), fates, "the letter had left; no reminder follows the handing out");
     assert_eq!(scene.work("sms", sent()), None);
 
     // Orders and answers are retained as bodies for a year after the case ends.
@@ -292,7 +299,7 @@ fn a_channel_that_is_missing_full_or_closed_refuses_no_step() {
         "ready mail failed refused CHANNEL_UNKNOWN",
         "ready sms failed refused CHANNEL_DRAINING",
     ];
-    assert_eq!(scene.fates(), fates);
+    assert_eq!(scene.statuses(), fates);
 }
 
 #[test]
@@ -304,7 +311,7 @@ fn a_region_that_begins_to_tell_tells_no_old_news_and_a_case_tells_only_so_much(
     scene.at("2026-03-06T10:00");
     scene.rules(RULES);
     scene.step(Step::SendToAuthority { register_number: String::new() });
-    assert!(scene.fates().is_empty());
+    assert!(scene.statuses().is_empty());
     for n in 0..100 {
         scene.choose("", &format!("90000001{n:02}"));
     }
@@ -320,7 +327,7 @@ fn who_applied_through_a_portal_hears_what_the_inbox_says() {
     scene.case = scene.world.open(&Opening::new("tikhaya", "paper", [person()]).into()).0;
     scene.by(portal, &choice(EMAIL, "")).expect("kept");
     let ask = |what: &str| {
-        Command::Review(inbox::Verdict::PapersAsked {
+        Command::Review(inbox::ReviewResult::PapersAsked {
             what: what.into(),
             until: "2026-03-10".parse().expect("a day"),
         })
@@ -338,13 +345,13 @@ fn who_applied_through_a_portal_hears_what_the_inbox_says() {
         Command::AddDocument { kind: "other".into(), form, sheets: 1, reference: text(), note: text() };
     scene.by(portal, &paper).expect("added");
     scene
-        .give(&Command::Review(inbox::Verdict::Refused { reason: "не тот регион".into() }))
+        .give(&Command::Review(inbox::ReviewResult::Refused { reason: "не тот регион".into() }))
         .expect("refused");
     scene.step(Step::Archive);
     scene.at("2026-03-03T09:00");
     assert_eq!(scene.work("mail", sent()).expect("a letter").1["facts"]["reason"], "не тот регион");
     assert_eq!(
-        scene.fates(),
+        scene.statuses(),
         ["papers-wanted mail sent", "papers-wanted mail dropped outdated", "declined mail sent"]
     );
 }
@@ -357,7 +364,7 @@ fn a_new_address_is_told_the_latest_that_the_region_has_words_for() {
     scene.step(Step::Suspend { reason: "more-papers".into(), term: None });
     scene.step(Step::Resume { note: String::new() });
     scene.choose(EMAIL, PHONE);
-    assert_eq!(scene.fates(), ["resumed mail sending", "accepted sms sending"]);
+    assert_eq!(scene.statuses(), ["resumed mail sending", "accepted sms sending"]);
 }
 
 #[test]

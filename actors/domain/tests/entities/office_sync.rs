@@ -9,8 +9,8 @@ use okno_domain::{
     level,
     message::Message,
     office_sync::{
-        Command, Deed, Done, Entry, Footing, Keeping, Outpost, Pass, Stage, Telling, UNSETTLED_MAX, Verdict,
-        Why,
+        Command, ConflictKind, Decided, Entry, HallOwner, OfficeSync, OfflineAction, Pass, PassStatus,
+        Precondition, Stage, SyncBatch, UNSETTLED_MAX,
     },
     time::{DAY_MS, HOUR_MS, MINUTE_MS},
 };
@@ -19,7 +19,7 @@ use uuid::Uuid;
 
 struct Bench {
     world: World,
-    outpost: Outpost,
+    outpost: OfficeSync,
     /// The messages that the latest decision sent.
     sent: Vec<Message>,
 }
@@ -36,7 +36,7 @@ impl Bench {
     /// Creates a fixture in which server generation 1 is in charge.
     fn new() -> Self {
         let mut bench =
-            Self { world: World::with_office(), outpost: Outpost::empty("tikhaya"), sent: Vec::new() };
+            Self { world: World::with_office(), outpost: OfficeSync::empty("tikhaya"), sent: Vec::new() };
         bench.give("admin", &Command::Invite { code: [1; 32], reserve: 1_000 }).unwrap();
         bench.give("office", &claim(1, 1)).unwrap();
         bench
@@ -45,7 +45,7 @@ impl Bench {
     fn decide(
         &mut self,
         origin: Origin,
-        with: impl FnOnce(&Outpost, &Context<'_>) -> Result<Decision<Outpost>, okno_domain::entity::Refusal>,
+        with: impl FnOnce(&OfficeSync, &Context<'_>) -> Result<Decision<OfficeSync>, okno_domain::entity::Refusal>,
     ) -> Result<(), String> {
         let context = Context {
             this: &EntityRef { kind: Kind::Outpost, id: "tikhaya".into() },
@@ -73,111 +73,130 @@ impl Bench {
         })
     }
 
-    fn hear(&mut self, message: &Message) {
+    fn receive(&mut self, message: &Message) {
         let source = EntityRef { kind: Kind::Queue, id: "tikhaya".into() };
         self.decide(origin("node", "1", ""), |outpost, context| outpost.receive(&source, message, context))
             .unwrap();
     }
 
-    fn telling(&self, sequences: std::ops::RangeInclusive<u64>) -> Telling {
+    fn batch(&self, sequences: std::ops::RangeInclusive<u64>) -> SyncBatch {
         let entry = |sequence| Entry {
             sequence,
             at_ms: self.world.now_ms,
             entity: "a".into(),
             origin: origin("operator", "anna", ""),
             request: None,
-            footing: Footing::default(),
-            deed: Deed::Case(Done { command: None, events: vec![case::Event::TimersSet], reply: None }),
+            footing: Precondition::default(),
+            deed: OfflineAction::Case(Decided {
+                command: None,
+                events: vec![case::Event::TimersSet],
+                reply: None,
+            }),
             sends: Vec::new(),
             timers: Vec::new(),
         };
         let entries = sequences.map(entry).map(Arc::new).collect();
-        Telling { pass: pass(1, 1, 1), entries, oldest: false, numbers_below: (0, 0), last: false }
+        SyncBatch { pass: pass(1, 1, 1), entries, oldest: false, numbers_below: (0, 0), last: false }
     }
 
     /// Syncs a batch. Returns the sequences of the entries that were forwarded.
-    fn tell(&mut self, telling: Telling) -> Result<Vec<u64>, String> {
-        self.give("office", &Command::Tell(Box::new(telling)))?;
+    fn sync(&mut self, batch: SyncBatch) -> Result<Vec<u64>, String> {
+        self.give("office", &Command::Tell(Box::new(batch)))?;
         Ok(self
             .sent
             .iter()
-            .filter_map(|sent| if let Message::Told(entry) = sent { Some(entry.sequence) } else { None })
+            .filter_map(|sent| if let Message::Synced(entry) = sent { Some(entry.sequence) } else { None })
             .collect())
     }
 
-    fn whys(&self) -> Vec<Why> {
-        self.outpost.tasks().map(|task| task.finding.doubt.why).collect()
+    fn conflicts(&self) -> Vec<ConflictKind> {
+        self.outpost.tasks().map(|task| task.finding.warning.why).collect()
     }
 }
 
 #[test]
 fn an_entry_is_passed_on_once_and_the_hall_comes_back_after_the_last() {
     let mut bench = Bench::new();
-    assert_eq!(bench.tell(bench.telling(1..=2)), Ok(vec![1, 2]));
-    assert_eq!(bench.sent[0], Message::Alone(true));
-    assert_eq!(bench.tell(bench.telling(4..=4)), Err("OFFICE_TELLING_WAITS".into()));
-    assert_eq!(bench.tell(Telling { last: true, ..bench.telling(1..=3) }), Ok(vec![3]));
+    assert_eq!(bench.sync(bench.batch(1..=2)), Ok(vec![1, 2]));
+    assert_eq!(bench.sent[0], Message::Offline(true));
+    assert_eq!(bench.sync(bench.batch(4..=4)), Err("OFFICE_TELLING_WAITS".into()));
+    assert_eq!(bench.sync(SyncBatch { last: true, ..bench.batch(1..=3) }), Ok(vec![3]));
     for left in (0..3).rev() {
-        assert_eq!(bench.outpost.head().keeping, Keeping::Settling);
-        bench.hear(&Message::Retold(None));
-        assert_eq!(bench.sent.contains(&Message::Alone(false)), left == 0);
+        assert_eq!(bench.outpost.head().keeping, HallOwner::Settling);
+        bench.receive(&Message::Replayed(None));
+        assert_eq!(bench.sent.contains(&Message::Offline(false)), left == 0);
     }
-    bench.hear(&Message::AloneNoted(false));
-    assert_eq!((bench.outpost.head().keeping, bench.outpost.head().alone_ms), (Keeping::Cluster, 0));
-    assert_eq!(bench.tell(bench.telling(1..=3)), Ok(vec![]), "one that was long on its way");
+    bench.receive(&Message::OfflineNoted(false));
+    assert_eq!((bench.outpost.head().keeping, bench.outpost.head().alone_ms), (HallOwner::Cluster, 0));
+    assert_eq!(bench.sync(bench.batch(1..=3)), Ok(vec![]), "one that was long on its way");
     bench.give("node", &Command::Lapse { generation: 1, reunions: 0, since_ms: 5 }).unwrap();
-    assert_eq!(bench.outpost.head().keeping, Keeping::Cluster, "of the silence before");
+    assert_eq!(bench.outpost.head().keeping, HallOwner::Cluster, "of the silence before");
     bench.give("node", &Command::Lapse { generation: 1, reunions: 1, since_ms: 5 }).unwrap();
-    assert_eq!((bench.outpost.head().alone_ms, &bench.sent[..]), (5, &[Message::Alone(true)][..]));
+    assert_eq!((bench.outpost.head().alone_ms, &bench.sent[..]), (5, &[Message::Offline(true)][..]));
 }
 
 #[test]
 fn one_task_says_a_thing_of_a_case_but_each_entry_that_is_not_in_force_has_its_own() {
     let mut bench = Bench::new();
-    let entry = Arc::clone(&bench.telling(1..=1).entries[0]);
-    for (why, stands) in
-        [(Why::PersonBarred, true), (Why::CaseMoved, false), (Why::ServiceEnded, true)].repeat(2)
+    let entry = Arc::clone(&bench.batch(1..=1).entries[0]);
+    for (why, stands) in [
+        (ConflictKind::PersonBarred, true),
+        (ConflictKind::CaseMoved, false),
+        (ConflictKind::ServiceEnded, true),
+    ]
+    .repeat(2)
     {
-        let finding = okno_domain::office_sync::Finding {
+        let finding = okno_domain::office_sync::Conflict {
             entry: Arc::clone(&entry),
-            doubt: okno_domain::office_sync::Doubt::new(why, stands),
+            warning: okno_domain::office_sync::Warning::new(why, stands),
         };
-        bench.hear(&Message::Retold(Some(Arc::new(finding))));
+        bench.receive(&Message::Replayed(Some(Arc::new(finding))));
     }
-    assert_eq!(bench.whys(), [Why::PersonBarred, Why::CaseMoved, Why::ServiceEnded, Why::CaseMoved]);
+    assert_eq!(
+        bench.conflicts(),
+        [
+            ConflictKind::PersonBarred,
+            ConflictKind::CaseMoved,
+            ConflictKind::ServiceEnded,
+            ConflictKind::CaseMoved
+        ]
+    );
 }
 
 #[test]
 fn entities_that_do_not_answer_hold_the_journal_up_for_a_minute() {
     let mut bench = Bench::new();
     for first in (1..=u64::from(UNSETTLED_MAX)).step_by(256) {
-        bench.tell(bench.telling(first..=first + 255)).unwrap();
+        bench.sync(bench.batch(first..=first + 255)).unwrap();
     }
-    let next = bench.telling(769..=769);
+    let next = bench.batch(769..=769);
     for (passed_ms, told) in [(MINUTE_MS - 1, Err("OFFICE_TELLING_WAITS".into())), (1, Ok(vec![769]))] {
         bench.world.now_ms += passed_ms;
         bench.decide(origin("node", "1", ""), |outpost, context| outpost.fire("patience", context)).unwrap();
-        assert_eq!(bench.tell(next.clone()), told);
+        assert_eq!(bench.sync(next.clone()), told);
     }
 }
 
 #[test]
 fn what_is_odd_or_refused_becomes_a_task_that_a_person_closes() {
     let mut bench = Bench::new();
-    bench.tell(Telling { oldest: true, ..bench.telling(5..=5) }).unwrap();
+    bench.sync(SyncBatch { oldest: true, ..bench.batch(5..=5) }).unwrap();
     bench.world.now_ms += HOUR_MS;
-    let ahead = bench.telling(6..=7);
+    let ahead = bench.batch(6..=7);
     bench.world.now_ms -= HOUR_MS;
-    bench.tell(ahead).unwrap();
+    bench.sync(ahead).unwrap();
     let told = bench.sent[0].clone();
-    assert!(matches!(&told, Message::Told(entry) if entry.at_ms == bench.world.now_ms));
-    bench.hear(&Message::Refused { reason: "EXAMPLE".into(), of: Box::new(told) });
-    assert_eq!(bench.whys(), [Why::EntriesMissing, Why::ClockWrong, Why::Refused]);
+    assert!(matches!(&told, Message::Synced(entry) if entry.at_ms == bench.world.now_ms));
+    bench.receive(&Message::Refused { reason: "EXAMPLE".into(), of: Box::new(told) });
+    assert_eq!(
+        bench.conflicts(),
+        [ConflictKind::EntriesMissing, ConflictKind::ClockWrong, ConflictKind::Refused]
+    );
     let close = |note: &str| Command::CloseTask { number: 2, note: note.into() };
     assert_eq!(bench.give("operator", &close(" ")), Err("FIELD_INVALID".into()));
     assert_eq!(bench.give("operator", &close("часы исправлены")), Ok(()));
     assert_eq!(bench.give("operator", &close("ещё раз")), Err("OFFICE_TASK_UNKNOWN".into()));
-    assert_eq!((bench.whys().len(), bench.outpost.head().tasks_open), (2, 2));
+    assert_eq!((bench.conflicts().len(), bench.outpost.head().tasks_open), (2, 2));
 }
 
 #[test]
@@ -186,18 +205,18 @@ fn one_machine_is_the_offices() {
     assert_eq!(bench.give("office", &claim(1, 1)), Ok(()), "its answer was lost");
     assert_eq!(bench.give("office", &claim(1, 7)), Err("OFFICE_INVITATION_WRONG".into()));
     let attach = |pass, written| Command::Attach { pass, written, knows: level::OFFICES };
-    assert_eq!(bench.outpost.judge(&pass(1, 2, 20)), Verdict::Unattached);
+    assert_eq!(bench.outpost.check_pass(&pass(1, 2, 20)), PassStatus::Unattached);
     bench.give("office", &attach(pass(1, 2, 20), None)).unwrap();
     for copy in [pass(1, 1, 1), pass(1, 2, 21), Pass { machine: [7; 32], ..pass(1, 9, 9) }] {
         assert_eq!(bench.give("office", &attach(copy, None)), Err("OFFICE_MACHINE_FENCED".into()));
     }
-    bench.tell(Telling { pass: pass(1, 2, 20), ..bench.telling(1..=2) }).unwrap();
+    bench.sync(SyncBatch { pass: pass(1, 2, 20), ..bench.batch(1..=2) }).unwrap();
     bench.give("office", &attach(pass(1, 2, 20), Some(0))).unwrap();
-    assert_eq!(bench.outpost.judge(&pass(1, 2, 20)), Verdict::InCharge, "an ask that comes late");
+    assert_eq!(bench.outpost.check_pass(&pass(1, 2, 20)), PassStatus::InCharge, "an ask that comes late");
     bench.give("office", &attach(pass(1, 3, 30), None)).unwrap();
     bench.give("office", &attach(pass(1, 3, 30), Some(1))).unwrap();
     assert_eq!(
-        bench.outpost.machine(1).map(|machine| machine.stage),
+        bench.outpost.server(1).map(|machine| machine.stage),
         Some(Stage::GivenUp),
         "an old image of its disk"
     );
@@ -219,11 +238,11 @@ fn an_admission_ends_after_a_week_and_leaves_the_machine_in_charge_alone() {
     bench.give("admin", &Command::Invite { code: [2; 32], reserve: 0 }).unwrap();
     bench.give("office", &claim(2, 2)).unwrap();
     bench.give("admin", &Command::Admit { generation: 1 }).unwrap();
-    for (after_ms, verdict) in [(7 * DAY_MS - 1, Verdict::Admitted), (1, Verdict::Fenced)] {
+    for (after_ms, verdict) in [(7 * DAY_MS - 1, PassStatus::Admitted), (1, PassStatus::Fenced)] {
         bench.world.now_ms += after_ms;
         bench.decide(origin("node", "1", ""), |outpost, context| outpost.fire("admission", context)).unwrap();
-        assert_eq!(bench.outpost.judge(&pass(1, 1, 1)), verdict);
-        assert_eq!(bench.outpost.judge(&pass(2, 1, 1)), Verdict::InCharge);
+        assert_eq!(bench.outpost.check_pass(&pass(1, 1, 1)), verdict);
+        assert_eq!(bench.outpost.check_pass(&pass(2, 1, 1)), PassStatus::InCharge);
     }
 }
 
@@ -232,12 +251,12 @@ fn each_copy_of_an_admitted_disk_tells_from_where_it_stands() {
     let mut bench = Bench::new();
     bench.give("admin", &Command::GiveUp).unwrap();
     bench.give("admin", &Command::Admit { generation: 1 }).unwrap();
-    let one = Telling { pass: pass(1, 2, 20), ..bench.telling(1..=2) };
+    let one = SyncBatch { pass: pass(1, 2, 20), ..bench.batch(1..=2) };
     bench.world.now_ms += MINUTE_MS;
-    let other = Telling { pass: pass(1, 2, 21), ..bench.telling(1..=3) };
-    assert_eq!(bench.tell(one.clone()), Ok(vec![1, 2]));
-    assert_eq!(bench.tell(one), Ok(vec![]));
-    assert_eq!(bench.tell(other), Ok(vec![1, 2, 3]));
+    let other = SyncBatch { pass: pass(1, 2, 21), ..bench.batch(1..=3) };
+    assert_eq!(bench.sync(one.clone()), Ok(vec![1, 2]));
+    assert_eq!(bench.sync(one), Ok(vec![]));
+    assert_eq!(bench.sync(other), Ok(vec![1, 2, 3]));
 }
 
 #[test]
@@ -245,16 +264,16 @@ fn numbers_are_topped_up_and_go_with_their_generation() {
     let mut bench = Bench::new();
     for from in [0, 5_000] {
         assert_eq!(bench.sent, [Message::BlockWanted]);
-        bench.hear(&Message::BlockGiven { series: 1, from, to: from + 1_000 });
+        bench.receive(&Message::BlockGiven { series: 1, from, to: from + 1_000 });
     }
     assert_eq!(bench.sent, []);
-    let used = |numbers_below| Telling { numbers_below, entries: Vec::new(), ..bench.telling(1..=1) };
+    let used = |numbers_below| SyncBatch { numbers_below, entries: Vec::new(), ..bench.batch(1..=1) };
     let (nearly, wholly) = (used((1, 999)), used((1, 1_000)));
-    bench.tell(nearly).unwrap();
+    bench.sync(nearly).unwrap();
     assert_eq!(bench.sent, []);
-    bench.tell(wholly).unwrap();
+    bench.sync(wholly).unwrap();
     assert_eq!((bench.outpost.head().blocks.len(), &bench.sent[..]), (1, &[Message::BlockWanted][..]));
     bench.give("admin", &Command::GiveUp).unwrap();
-    bench.hear(&Message::BlockGiven { series: 1, from: 6_000, to: 7_000 });
+    bench.receive(&Message::BlockGiven { series: 1, from: 6_000, to: 7_000 });
     assert_eq!(bench.outpost.head().blocks, []);
 }

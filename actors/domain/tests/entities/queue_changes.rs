@@ -68,7 +68,7 @@ fn a_window_for_results_calls_who_comes_for_results() {
     let mut world = World::with_office();
     world.level = level::CALENDARS;
     let mut service = world.catalogue.service("paper").expect("the fixture has it").clone();
-    service.group = Purpose::CollectResult.letter().into();
+    service.group = Purpose::CollectResult.prefix().into();
     put(&mut world, catalogue::Part::Service(Arc::new(service)));
     let window = |number: &str, groups: &[char]| okno_domain::directory::Window {
         office: OFFICE.into(),

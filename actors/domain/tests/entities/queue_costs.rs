@@ -8,9 +8,9 @@ use okno_domain::{
     level,
     queue::{
         BOOKINGS_MAX, Booking, BookingRef, BookingState, CONSULTATIONS_PER_DAY_MAX, Command, Event, Move,
-        Moved, Part, Purpose, Queue, Reply, Root, SWEEP_TICKETS_MAX, Share, Ticket, TicketRef, VisitOutcome,
+        Moved, Part, Purpose, Queue, Reply, Root, SWEEP_TICKETS_MAX, Subset, Ticket, TicketRef, VisitOutcome,
         spoken,
-        statistics::{DAYS_KEPT, MONTHS_KEPT, bucket, upper_ms},
+        statistics::{RETENTION_DAYS, RETENTION_MONTHS, bucket, upper_ms},
     },
     time::{DAY_MS, HOUR_MS, local_date},
 };
@@ -238,13 +238,13 @@ fn statistics_outlive_their_days() {
     assert_eq!(march.officers["anna"].visits, 30);
     assert_eq!(period(&world, "2026-03-10", "2026-03-10").unwrap().all.visits, 1);
     // By now March has been folded, but April has not.
-    world.advance_to(start + (31 + i64::from(DAYS_KEPT) + 30) * DAY_MS);
+    world.advance_to(start + (31 + i64::from(RETENTION_DAYS) + 30) * DAY_MS);
     assert_eq!(period(&world, "2026-03-01", "2026-03-31").unwrap(), march);
     assert_eq!(period(&world, "2026-03-10", "2026-03-10").unwrap_err().reason, "PERIOD_UNAVAILABLE");
     assert_eq!(period(&world, "2026-02-01", "2026-04-30").unwrap().all.visits, 40);
     assert_eq!(period(&world, "2026-03-31", "2026-03-01").unwrap_err().reason, "FIELD_INVALID");
     // Eventually no statistics and no timers remain.
-    world.advance_to(start + i64::from(MONTHS_KEPT + 4) * 31 * DAY_MS);
+    world.advance_to(start + i64::from(RETENTION_MONTHS + 4) * 31 * DAY_MS);
     assert_eq!(period(&world, "2026-01-01", "2028-12-31").unwrap().all.visits, 0);
     assert!(world.timers().is_empty(), "{:?}", world.timers());
     assert!(local_date(world.now_ms, 420) > "2028-04-01".parse().unwrap());
@@ -317,7 +317,7 @@ fn consultations_cost_little_and_stay_as_long_as_days_are_told_apart() {
     let of = |world: &World, day: &str| {
         let queue = &world.queues["tikhaya"].state;
         let (share, _) = world.queues["tikhaya"]
-            .share("tikhaya", &Share::Consultations(day.parse().expect("a date")).stretches(&queue.root()));
+            .subset("tikhaya", &Subset::Consultations(day.parse().expect("a date")).ranges(&queue.root()));
         let found = queue.consultations(day.parse().expect("a date")).count();
         assert_eq!(share.consultations(day.parse().expect("a date")).count(), found, "a share has them all");
         found

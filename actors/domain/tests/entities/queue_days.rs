@@ -5,12 +5,12 @@
 use crate::entities::world::{OFFSET_MINUTES, World, origin};
 use okno_domain::{
     case,
-    directory::{self, DayHours, OutsideSystem, PriorityCategory, QueueSettings},
+    directory::{self, DayHours, ExternalSystem, PriorityCategory, QueueSettings},
     entity::{Entity, EventMeta, Kind},
     queue::{
-        BOARD_TAIL, BoardNews, BoardState, BookingRef, Command, Destination, Event, Move, OutsideEvent,
-        OutsideHappened, Part, Purpose, Queue, Reply, Share, Tally, Ticket, TicketRef, TicketState, TicketV1,
-        VisitOutcome,
+        BOARD_TAIL, BoardState, BoardUpdate, BookingRef, Command, Destination, Event, ExternalEvent,
+        ExternalEventKind, Move, Part, Purpose, Queue, Reply, Subset, Tally, Ticket, TicketRef, TicketState,
+        TicketV1, VisitOutcome,
         statistics::{bucket, upper_ms},
     },
     time::{MINUTE_MS, local_date, local_hour_ms, plus_days},
@@ -36,7 +36,7 @@ fn settings(by_load: bool) -> QueueSettings {
         ],
         hours: (1..=7).map(|weekday| DayHours { weekday, opens_minute: 480, closes_minute: 1_200 }).collect(),
         auto_call: by_load,
-        outside: vec![OutsideSystem { system: "eq".into(), connectors: vec!["eq".into()] }],
+        outside: vec![ExternalSystem { system: "eq".into(), connectors: vec!["eq".into()] }],
         ..QueueSettings::default()
     }
 }
@@ -176,14 +176,16 @@ impl Ledger {
         assert_eq!(sequences, (1..).take(sequences.len()).collect::<Vec<_>>());
         assert_eq!(queue.board_sequence(), sequences.len() as u64);
         let tail = self.board.len().saturating_sub(BOARD_TAIL as usize);
-        let BoardNews::Entries(entries) = queue.board_since(tail as u64) else { panic!("the tail is there") };
+        let BoardUpdate::Entries(entries) = queue.board_since(tail as u64) else {
+            panic!("the tail is there")
+        };
         let entries: Vec<_> = entries
             .iter()
             .map(|entry| (entry.sequence, entry.ticket.clone(), entry.window.clone(), entry.state))
             .collect();
         assert_eq!(entries, self.board[tail..]);
         if tail > 0 {
-            assert_eq!(queue.board_since(tail as u64 - 1), BoardNews::StartAnew);
+            assert_eq!(queue.board_since(tail as u64 - 1), BoardUpdate::StartAnew);
         }
         let shown: BTreeSet<_> = queue.board().1.iter().map(|entry| entry.ticket.clone()).collect();
         let at_windows = self.tickets.values().filter(|ticket| ticket.state.occupies().is_some());
@@ -398,7 +400,7 @@ fn play(world: &mut World, op: &Op) {
         _ => {
             let caller = std::mem::replace(&mut world.origin, origin("connector", "eq", ""));
             let outside = |happened| {
-                Command::Outside(OutsideEvent {
+                Command::Outside(ExternalEvent {
                     system: "eq".into(),
                     id: format!("{}-{}", op.window, op.which),
                     ticket: op.which.to_string(),
@@ -406,12 +408,13 @@ fn play(world: &mut World, op: &Op) {
                     happened,
                 })
             };
-            let registered = OutsideHappened::Registered {
+            let registered = ExternalEventKind::Registered {
                 purpose: Purpose::Apply,
                 service: String::new(),
                 category: String::new(),
             };
-            let event = outside(if op.window == 1 { registered } else { OutsideHappened::Called { window } });
+            let event =
+                outside(if op.window == 1 { registered } else { ExternalEventKind::Called { window } });
             let first = world.queue(OFFICE, &event);
             let events = world.queue_events.len();
             let again = world.queue(OFFICE, &event);
@@ -443,35 +446,35 @@ fn play(world: &mut World, op: &Op) {
 }
 
 /// Checks that each subset of parts answers its queries like the whole queue, and loads no unneeded parts.
-fn check_shares(world: &World) {
+fn check_subsets(world: &World) {
     let Some(stored) = world.queues.get(OFFICE) else { return };
     let whole = &stored.state;
-    let of = |share: Share, kinds: &[&str]| {
-        let (queue, names) = stored.share(OFFICE, &share.stretches(&whole.root()));
+    let of = |share: Subset, kinds: &[&str]| {
+        let (queue, names) = stored.subset(OFFICE, &share.ranges(&whole.root()));
         let foreign = names.iter().find(|name| !kinds.iter().any(|kind| name.starts_with(kind)));
         assert_eq!(foreign, None, "{share:?} reads it");
         queue
     };
-    let hall = of(Share::Hall, &["window:", "ticket:"]);
+    let hall = of(Subset::Hall, &["window:", "ticket:"]);
     assert!(hall.desks().eq(whole.desks()) && hall.tickets().eq(whole.tickets()));
     for window in ["1", "2", "3"] {
         assert_eq!(hall.at_window(window), whole.at_window(window));
         assert_eq!(hall.desk(window), whole.desk(window));
     }
-    assert!(of(Share::Windows, &["window:"]).desks().eq(whole.desks()));
+    assert!(of(Subset::Windows, &["window:"]).desks().eq(whole.desks()));
     let day = whole.day().map_or("ticket:".to_owned(), |day| format!("ticket:{day}:"));
-    assert!(of(Share::Tickets, &[&day]).tickets().eq(whole.tickets()));
-    let board = of(Share::Board, &["board:", "ticket:"]);
+    assert!(of(Subset::Tickets, &[&day]).tickets().eq(whole.tickets()));
+    let board = of(Subset::Board, &["board:", "ticket:"]);
     assert_eq!(board.board(), whole.board());
     let last = whole.board().0;
     for sequence in [0, last.saturating_sub(BOARD_TAIL), last.saturating_sub(1), last, last + 1] {
         assert_eq!(board.board_since(sequence), whole.board_since(sequence));
     }
-    assert!(of(Share::Bookings(None), &["booking:"]).bookings().eq(whole.bookings()));
+    assert!(of(Subset::Bookings(None), &["booking:"]).bookings().eq(whole.bookings()));
     let today = local_date(world.now_ms, OFFSET_MINUTES);
-    let slots = of(Share::Slots, &["booking:", "day:"]);
+    let slots = of(Subset::Slots, &["booking:", "day:"]);
     for day in [today, plus_days(today, 1)] {
-        let booked = of(Share::Bookings(Some(day)), &[&format!("booking:{day}:")]);
+        let booked = of(Subset::Bookings(Some(day)), &[&format!("booking:{day}:")]);
         assert!(booked.bookings().eq(whole.bookings().filter(|booking| booking.booking.day == day)));
         world.in_queue(OFFICE, |context| {
             assert_eq!(slots.free_slots("", day, context), whole.free_slots("", day, context));
@@ -479,10 +482,10 @@ fn check_shares(world: &World) {
     }
     let before = plus_days(today, -40);
     for (from, to) in [(today, today), (before, today), (today, before), (before, plus_days(today, 40))] {
-        let statistics = of(Share::Statistics(from, to), &["stats:"]);
+        let statistics = of(Subset::Statistics(from, to), &["stats:"]);
         assert_eq!(statistics.statistics(from, to), whole.statistics(from, to));
     }
-    let (_, one_day) = stored.share(OFFICE, &Share::Statistics(today, today).stretches(&whole.root()));
+    let (_, one_day) = stored.subset(OFFICE, &Subset::Statistics(today, today).ranges(&whole.root()));
     let month = today.strftime("stats:m:%Y-%m:").to_string();
     let other = one_day
         .iter()
@@ -520,7 +523,7 @@ proptest! {
             play(&mut world, op);
             ledger.read(&world);
             ledger.check(&world);
-            check_shares(&world);
+            check_subsets(&world);
         }
         end(&mut world, &mut ledger);
     }

@@ -9,15 +9,17 @@ use bincode::Options;
 use okno_domain::{
     case,
     catalogue::{self, ServiceTerms, Term},
-    directory::{self, DayHours, OutsideSystem, PriorityCategory, QueueSettings, ServiceGroup, ServiceSlots},
+    directory::{
+        self, DayHours, ExternalSystem, PriorityCategory, QueueSettings, ServiceGroup, ServiceSlots,
+    },
     level::{self, BASE},
     message::Message,
     number::CaseNumber,
     people::{Applicant, Contact, Person},
     queue::{
-        self, BoardEntry, BoardState, Booking, BookingRef, BookingState, Closing, Consultation, Counted,
-        DayEnd, Desk, DeskState, Ending, Move, Moved, Numbers, OutsideName, Purpose, Seen, Tally, Ticket,
-        TicketRef, TicketState, Unattended, Work,
+        self, BoardEntry, BoardState, Booking, BookingRef, BookingState, CaseAssignment, Closing,
+        Consultation, Counted, DayEnd, Ending, ExternalName, Move, Moved, Numbers, Purpose, SeenEvent, Tally,
+        Ticket, TicketRef, TicketState, Unattended, WindowRecord, WindowState,
     },
     since,
 };
@@ -81,7 +83,7 @@ fn ticket(level: u32, state: TicketState) -> Arc<Ticket> {
         officer: "anna".into(),
         taken_by: "kiosk/kiosk-1".into(),
         booking: Some(booking_name()),
-        outside: Some(OutsideName { system: "eq".into(), number: "17".into() }),
+        outside: Some(ExternalName { system: "eq".into(), number: "17".into() }),
         cases: vec!["1dda53ae-6c04-8f6c-90f3-706c968e1c59".into()],
         note: if level >= 4 { "с коляской".into() } else { String::new() },
         counted_before: level >= 8,
@@ -99,7 +101,7 @@ fn settings() -> QueueSettings {
         categories: vec![PriorityCategory { code: "veterans".into(), weight: 100 }],
         hours: vec![DayHours { weekday: 1, opens_minute: 480, closes_minute: 1_200 }],
         closed_days: vec!["2026-05-09".parse().expect("a date")],
-        outside: vec![OutsideSystem { system: "eq".into(), connectors: vec!["eq-1".into()] }],
+        outside: vec![ExternalSystem { system: "eq".into(), connectors: vec!["eq-1".into()] }],
         booking: directory::BookingSettings {
             services: vec![ServiceSlots { service: "paper".into(), step_minutes: 30 }],
             ..directory::BookingSettings::default()
@@ -174,7 +176,7 @@ fn samples(level: u32) -> Samples {
         all.add(&format!("queue ending {n}"), &ending);
     }
     let desk = |state, unattended: Option<Unattended>| {
-        Arc::new(Desk {
+        Arc::new(WindowRecord {
             window: "1".into(),
             day: name().day,
             state,
@@ -186,9 +188,9 @@ fn samples(level: u32) -> Samples {
     };
     let away = Unattended { since_ms: AT_MS, until_ms: AT_MS + 60_000, over: true };
     let desks = [
-        desk(DeskState::Open, None),
-        desk(DeskState::Break { until_ms: AT_MS }, None),
-        desk(DeskState::Closed, Some(away)),
+        desk(WindowState::Open, None),
+        desk(WindowState::Break { until_ms: AT_MS }, None),
+        desk(WindowState::Closed, Some(away)),
     ];
     for (n, desk) in desks.into_iter().enumerate() {
         all.add(&format!("queue part window {n}"), &queue::Part::Window(Arc::clone(&desk)));
@@ -226,7 +228,7 @@ fn samples(level: u32) -> Samples {
     let mut tally = Tally::default();
     tally.count(&counted);
     all.add("queue part tally", &queue::Part::Tally(Arc::new(tally)));
-    let seen = Arc::new(Seen {
+    let seen = Arc::new(SeenEvent {
         day: name().day,
         system: "eq".into(),
         id: "1".into(),
@@ -235,7 +237,7 @@ fn samples(level: u32) -> Samples {
     });
     all.add("queue part seen", &queue::Part::Seen(Arc::clone(&seen)));
     all.add("queue event outside", &queue::Event::OutsideTaken(seen));
-    let work = Arc::new(Work { case: "1dda53ae".into(), officer: "anna".into(), since_ms: AT_MS });
+    let work = Arc::new(CaseAssignment { case: "1dda53ae".into(), officer: "anna".into(), since_ms: AT_MS });
     all.add("queue part work", &queue::Part::Work(Arc::clone(&work)));
     all.add("queue event case given", &queue::Event::CaseGiven(work));
     all.add("queue event case left", &queue::Event::CaseLeft { case: "1dda53ae".into() });

@@ -4,7 +4,7 @@ use crate::entities::world::{World, origin};
 use okno_domain::{
     directory::{self, DayHours, QueueSettings},
     level,
-    queue::{BoardNews, Command, Purpose, Reply, TICKETS_PER_LETTER_MAX, Ticket},
+    queue::{BoardUpdate, Command, Purpose, Reply, TICKETS_PER_PREFIX_MAX, Ticket},
     time::{HOUR_MS, MINUTE_MS},
 };
 use std::{collections::BTreeSet, sync::Arc};
@@ -92,7 +92,7 @@ fn numbers_within_the_gap_come_last_and_each_once() {
     let mut lost = world();
     lost.now_ms += MINUTE_MS;
     let mut restored = restore(&lost, &lost);
-    let given: Vec<u32> = (0..TICKETS_PER_LETTER_MAX)
+    let given: Vec<u32> = (0..TICKETS_PER_PREFIX_MAX)
         .map(|_| {
             take(&mut restored, Purpose::Apply).ticket.number.trim_start_matches('У').parse().expect("digits")
         })
@@ -118,10 +118,10 @@ fn a_board_that_comes_back_after_a_restore_is_shown_the_whole_picture() {
     (0..4).for_each(|_| drop(call(&mut restored)));
     let queue = &restored.queues[OFFICE].state;
     for after in [seen, shown_then] {
-        assert_eq!(queue.board_since(after), BoardNews::StartAnew);
+        assert_eq!(queue.board_since(after), BoardUpdate::StartAnew);
     }
     let last = queue.board_sequence();
-    assert!(matches!(queue.board_since(last - 12), BoardNews::Entries(entries) if entries.len() == 12));
+    assert!(matches!(queue.board_since(last - 12), BoardUpdate::Entries(entries) if entries.len() == 12));
     let sequences = |world: &World| -> BTreeSet<u64> {
         world.queues[OFFICE].state.tickets().map(|ticket| ticket.sequence).collect()
     };

@@ -19,13 +19,13 @@ use crate::entities::{
 };
 use okno_domain::{
     directory::{
-        self, BookingSettings, DayHours, OutsideSystem, PriorityCategory, QueueSettings, ServiceGroup,
+        self, BookingSettings, DayHours, ExternalSystem, PriorityCategory, QueueSettings, ServiceGroup,
         ServiceSlots, SpecialDay,
     },
     entity::{Context, Entity, EntityRef, Kind},
     queue::{
-        self, BoardEntry, BoardNews, Command, Destination, OutsideEvent, OutsideHappened, Purpose, Queue,
-        Tally, Ticket, TicketState, VisitOutcome, spoken,
+        self, BoardEntry, BoardUpdate, Command, Destination, ExternalEvent, ExternalEventKind, Purpose,
+        Queue, Tally, Ticket, TicketState, VisitOutcome, spoken,
     },
 };
 use std::error::Error;
@@ -47,7 +47,7 @@ impl Runner {
         }
         if name == "told" {
             let events = std::mem::take(&mut self.world.queue_events);
-            let told = events.iter().filter_map(|(at_ms, event)| OutsideEvent::of(office, event, *at_ms));
+            let told = events.iter().filter_map(|(at_ms, event)| ExternalEvent::of(office, event, *at_ms));
             return Ok(told
                 .map(|event| format!("{} {}: {:?}\n", event.id, event.ticket, event.happened))
                 .collect());
@@ -79,7 +79,7 @@ impl Runner {
                 queue.consultations(day).map(show_consultation).collect()
             }
             "slots" => self.slots(queue, office, args)?,
-            "hindered" => self.looking(office, |context| {
+            "hindered" => self.with_context(office, |context| {
                 let hindered = queue.hindered(None, context).into_iter();
                 hindered
                     .map(|(booking, why)| {
@@ -94,8 +94,8 @@ impl Runner {
                     format!("{shown}last {last}\n")
                 }
                 Ok(since) => match queue.board_since(since) {
-                    BoardNews::StartAnew => "start anew\n".into(),
-                    BoardNews::Entries(entries) => entries.iter().map(|entry| show_entry(entry)).collect(),
+                    BoardUpdate::StartAnew => "start anew\n".into(),
+                    BoardUpdate::Entries(entries) => entries.iter().map(|entry| show_entry(entry)).collect(),
                 },
             },
             "statistics" => {
@@ -134,12 +134,12 @@ impl Runner {
 
     fn slots(&self, queue: &Queue, office: &str, args: &mut Args<'_>) -> Result<String, Box<dyn Error>> {
         let (day, service) = (args.next()?.parse()?, args.take("service"));
-        let slots = self.looking(office, |context| queue.free_slots(service, day, context));
+        let slots = self.with_context(office, |context| queue.free_slots(service, day, context));
         Ok(slots.iter().map(|slot_ms| format!("{}\n", local(*slot_ms))).collect())
     }
 
     /// Calls `see` with a context for reading the office's queue now.
-    fn looking<T>(&self, office: &str, see: impl FnOnce(&Context<'_>) -> T) -> T {
+    fn with_context<T>(&self, office: &str, see: impl FnOnce(&Context<'_>) -> T) -> T {
         let this = EntityRef { kind: Kind::Queue, id: office.into() };
         see(&Context {
             this: &this,
@@ -234,7 +234,7 @@ impl Runner {
             // `eq:one+two` lists the connectors that may act for the system `eq`.
             outside: pairs(args.list("outside"))
                 .into_iter()
-                .map(|(system, connectors)| OutsideSystem {
+                .map(|(system, connectors)| ExternalSystem {
                     system,
                     connectors: connectors.split('+').map(str::to_owned).collect(),
                 })
@@ -354,27 +354,27 @@ fn destination(args: &mut Args<'_>) -> Destination {
     if window.is_empty() { Destination::Service(service.into()) } else { Destination::Window(window.into()) }
 }
 
-fn outside(args: &mut Args<'_>) -> Result<OutsideEvent, Box<dyn Error>> {
+fn outside(args: &mut Args<'_>) -> Result<ExternalEvent, Box<dyn Error>> {
     let window = args.take("at").to_owned();
     let happened = match args.take("what") {
-        "registered" => OutsideHappened::Registered {
+        "registered" => ExternalEventKind::Registered {
             purpose: purpose(args),
             service: args.take("service").into(),
             category: args.take("category").into(),
         },
-        "called" => OutsideHappened::Called { window },
-        "called-again" => OutsideHappened::CalledAgain { window },
-        "begun" => OutsideHappened::Begun { window },
-        "put-off" => OutsideHappened::PutOff { window, minutes: args.take("minutes").parse()? },
-        "came-back" => OutsideHappened::CameBack,
-        "redirected" => OutsideHappened::Redirected { window, to: destination(args) },
-        "returned" => OutsideHappened::Returned { window },
-        "finished" => OutsideHappened::Finished { window },
-        "did-not-come" => OutsideHappened::DidNotCome { window },
-        _ => OutsideHappened::Left,
+        "called" => ExternalEventKind::Called { window },
+        "called-again" => ExternalEventKind::CalledAgain { window },
+        "begun" => ExternalEventKind::Begun { window },
+        "put-off" => ExternalEventKind::PutOff { window, minutes: args.take("minutes").parse()? },
+        "came-back" => ExternalEventKind::CameBack,
+        "redirected" => ExternalEventKind::Redirected { window, to: destination(args) },
+        "returned" => ExternalEventKind::Returned { window },
+        "finished" => ExternalEventKind::Finished { window },
+        "did-not-come" => ExternalEventKind::DidNotCome { window },
+        _ => ExternalEventKind::Left,
     };
     let system = args.take("system");
-    Ok(OutsideEvent {
+    Ok(ExternalEvent {
         system: if system.is_empty() { "eq" } else { system }.into(),
         id: args.take("id").into(),
         ticket: args.take("ticket").into(),
@@ -425,7 +425,8 @@ fn show_entry(entry: &BoardEntry) -> String {
 
 fn show_tally(name: &str, tally: &Tally) -> String {
     let seconds = |ms: Option<i64>| ms.map_or_else(|| "–".into(), |ms| format!("{} s", ms / 1_000));
-    let average = |spread: &queue::Spread| seconds(spread.average_ms().and_then(|ms| i64::try_from(ms).ok()));
+    let average =
+        |spread: &queue::Histogram| seconds(spread.average_ms().and_then(|ms| i64::try_from(ms).ok()));
     format!(
         "{name}: {} visits, {} served, {} did not come, {} unserved, {} left; wait {} on average, {} for 90 %; \
          service {}, {}; in the norm {}\n",
@@ -461,7 +462,7 @@ pub fn show_ticket(ticket: &Ticket) -> String {
     if ticket.at_head {
         text.push_str(" · at the head");
     }
-    if ticket.group != ticket.letter() {
+    if ticket.group != ticket.prefix() {
         text.push_str(&format!(" · group {}", ticket.group));
     }
     if !ticket.bound.is_empty() {

@@ -4,11 +4,11 @@
 use crate::entities::world::{World, origin};
 use okno_domain::{
     catalogue::{self, SourceFile},
-    channel::{self, MessageState, Said, Take, Verdict},
+    channel::{self, MessageState, Take, Verdict, VerdictKind},
     entity::Entity,
     exchange::Content,
     level,
-    rating::{About, Command, Listed, Mark, Rules, Standing},
+    rating::{Command, ForwardStatus, Mark, RatedCase, RatingRow, Rules},
     time::{DAY_MS, MINUTE_MS},
 };
 use serde_json::{Value, json};
@@ -37,8 +37,8 @@ fn load(world: &mut World, rules: &str) {
     world.load(catalogue::Command::LoadMarks(Arc::new(Rules::read(rules).unwrap()))).unwrap();
 }
 
-fn about(world: &World) -> About {
-    About {
+fn about(world: &World) -> RatedCase {
+    RatedCase {
         office: "tikhaya".into(),
         service: "paper".into(),
         officer: "anna".into(),
@@ -47,7 +47,7 @@ fn about(world: &World) -> About {
     }
 }
 
-fn give(about: About, marks: [u8; 5], phone: &str) -> Command {
+fn give(about: RatedCase, marks: [u8; 5], phone: &str) -> Command {
     Command::Give { about: Box::new(about), marks, phone: phone.into() }
 }
 
@@ -73,7 +73,8 @@ fn work(world: &mut World) -> Option<(String, Value)> {
     let message = taken.handed.pop()?;
     let body = serde_json::from_slice(world.body(&message.body).unwrap()).unwrap();
     let MessageState::Out { token, .. } = message.state else { panic!("it is out") };
-    let said = Said::Complete { summary: "принято".into(), body: Some(Content(b"{}".to_vec())) };
+    let said =
+        VerdictKind::Complete { summary: "принято".into(), body: Some(Content(b"{}".to_vec())) };
     let verdicts = vec![Verdict { id: message.id.clone(), token, said }];
     world
         .channel("smev", &channel::Command::Exchange { verdicts, take: Take { messages: 0, bytes: 0 } })
@@ -81,11 +82,11 @@ fn work(world: &mut World) -> Option<(String, Value)> {
     Some((message.kind.clone(), body))
 }
 
-fn listed(world: &mut World, case: &str) -> ([u8; 5], Standing) {
+fn listed(world: &mut World, case: &str) -> ([u8; 5], ForwardStatus) {
     let rows = world.held::<Mark>(case).state.rows(None);
-    let listed = Listed::read("tikhaya", &rows[0].key).unwrap();
+    let listed = RatingRow::read("tikhaya", &rows[0].key).unwrap();
     assert_eq!(listed.service, "paper");
-    (listed.marks, listed.standing)
+    (listed.marks, listed.status)
 }
 
 const PAGE: (&str, &str) = ("web", "1");
@@ -99,14 +100,14 @@ fn a_mark_is_given_once_and_by_no_officer() {
         assert_eq!(by(&mut world, who, "a", &good), "ACCESS_DENIED");
     }
     assert_eq!(by(&mut world, ("kiosk", "elsewhere"), "a", &good), "MARK_OFFICE_FOREIGN");
-    let early = About { issued_ms: None, ..about.clone() };
+    let early = RatedCase { issued_ms: None, ..about.clone() };
     assert_eq!(by(&mut world, PAGE, "a", &give(early, [5; 5], "")), "MARK_EARLY");
     for (marks, phone) in [([5, 5, 0, 5, 5], ""), ([6; 5], ""), ([5; 5], "8 384 200-00-00")] {
         assert_eq!(by(&mut world, PAGE, "a", &give(about.clone(), marks, phone)), "FIELD_INVALID");
     }
     assert_eq!(by(&mut world, PAGE, "a", &good), "");
     assert_eq!(by(&mut world, PAGE, "a", &give(about, [5; 5], "")), "MARK_GIVEN");
-    assert_eq!(listed(&mut world, "a"), ([5, 4, 3, 2, 1], Standing::KeptOnly));
+    assert_eq!(listed(&mut world, "a"), ([5, 4, 3, 2, 1], ForwardStatus::LocalOnly));
     let kept = world.held::<Mark>("a").state.head().given.clone().unwrap();
     assert_eq!(kept.phone, "", "no survey, no number");
 }
@@ -119,7 +120,7 @@ fn a_missing_office_and_a_missing_or_full_channel_lose_no_mark() {
     world.advance_to(world.now_ms + MINUTE_MS);
     load(&mut world, &rules());
     world.advance_to(world.now_ms + 40 * DAY_MS);
-    assert_eq!(listed(&mut world, "a").1, Standing::Waiting);
+    assert_eq!(listed(&mut world, "a").1, ForwardStatus::Waiting);
 
     // The channel has room for only one of the two parcels.
     install(&mut world);
@@ -136,7 +137,7 @@ fn a_missing_office_and_a_missing_or_full_channel_lose_no_mark() {
     world.advance_to(world.now_ms + DAY_MS);
     let (kind, survey) = work(&mut world).unwrap();
     assert_eq!((kind.as_str(), &survey["mobile"]), ("mkgu.events", &json!("79000000001")));
-    assert_eq!(listed(&mut world, "a").1, Standing::Passed);
+    assert_eq!(listed(&mut world, "a").1, ForwardStatus::Passed);
 
     assert_eq!(world.bodies.len(), 4);
     world.advance_to(world.now_ms + 367 * DAY_MS);

@@ -7,7 +7,7 @@ use crate::entities::{
 use okno_domain::{
     case::{
         self, Opening, State, Step,
-        correspondence::{Means, Way},
+        correspondence::{Correspondence, Means},
     },
     complaint::{self, Complaint, Ground, Lodged, Outcome},
     directory,
@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 fn world() -> World {
     let mut world = World::with_office();
-    world.level = level::PAPERS;
+    world.level = level::DOCUMENTS;
     world.origin = origin("admin", "root", "");
     world.put_office("rechnaya", &[]);
     for (id, role, office) in
@@ -256,11 +256,11 @@ fn record(ground: Ground, on: Option<&str>) -> complaint::Command {
 }
 
 /// Formats a complaint's number, deadline and whether it is overdue.
-fn standing(world: &mut World, id: &str) -> String {
+fn deadline_status(world: &mut World, id: &str) -> String {
     let complaint = world.held::<Complaint>(id).state.clone();
-    let standing = complaint.standing(&world.catalogue, &world.directory.state, world.now_ms);
-    let deadline = standing.deadline.map_or("-".to_owned(), |deadline| deadline.date.to_string());
-    format!("{} {deadline} {}", complaint.number(), standing.overdue)
+    let deadline_status = complaint.deadline_status(&world.catalogue, &world.directory.state, world.now_ms);
+    let deadline = deadline_status.deadline.map_or("-".to_owned(), |deadline| deadline.date.to_string());
+    format!("{} {deadline} {}", complaint.number(), deadline_status.overdue)
 }
 
 #[test]
@@ -272,7 +272,7 @@ fn a_complaint_has_its_term_by_the_calendar_and_is_ended_once_by_the_head() {
     {
         world.give::<Complaint>(id, &record(ground, None)).unwrap();
     }
-    let all = |world: &mut World| ["a", "b", "c"].map(|id| standing(world, id));
+    let all = |world: &mut World| ["a", "b", "c"].map(|id| deadline_status(world, id));
     assert_eq!(
         all(&mut world),
         ["1/2026 2026-03-24 false", "2/2026 2026-03-10 false", "3/2026 2026-03-10 false"]
@@ -283,7 +283,7 @@ fn a_complaint_has_its_term_by_the_calendar_and_is_ended_once_by_the_head() {
     );
     // The calendar of 2025 is missing, but the complaint is still recorded.
     world.give::<Complaint>("d", &record(Ground::Other, Some("2025-12-29"))).unwrap();
-    assert_eq!(standing(&mut world, "d"), "1/2025 - false");
+    assert_eq!(deadline_status(&mut world, "d"), "1/2025 - false");
 
     let end_on = |outcome, on: Option<&str>| complaint::Command::End {
         outcome,
@@ -304,7 +304,7 @@ fn a_complaint_has_its_term_by_the_calendar_and_is_ended_once_by_the_head() {
     world.give::<Complaint>("b", &end(Outcome::Upheld)).unwrap();
     assert_eq!(why(world.give::<Complaint>("b", &end(Outcome::Rejected))), "COMPLAINT_CLOSED");
     world.advance_to(moment("2026-03-11T00:00"));
-    assert_eq!(standing(&mut world, "c"), "3/2026 2026-03-10 true");
+    assert_eq!(deadline_status(&mut world, "c"), "3/2026 2026-03-10 true");
     world.give::<Complaint>("c", &end(Outcome::Forwarded { to: "Бюро".into() })).unwrap();
 
     // This complaint is decided in time but recorded later.
@@ -316,7 +316,7 @@ fn a_complaint_has_its_term_by_the_calendar_and_is_ended_once_by_the_head() {
         );
     }
     world.give::<Complaint>("e", &end_on(Outcome::Upheld, Some("2026-03-10"))).unwrap();
-    assert_eq!(standing(&mut world, "e"), "4/2026 2026-03-10 false");
+    assert_eq!(deadline_status(&mut world, "e"), "4/2026 2026-03-10 false");
 
     // A new calendar moves only the open complaint's deadline.
     world.calendar(2026, |calendar| calendar.moved.retain(|moved| moved.to.month() != 3)).unwrap();
@@ -343,7 +343,13 @@ fn a_request_and_its_answer_keep_their_ways() {
     world.advance_to(moment("2026-03-04T10:00"));
     let way = |means, [number, person, phone]: [&str; 3], on: Option<&str>| {
         let on = on.map(|day| day.parse().unwrap());
-        Box::new(Way { means, number: number.into(), person: person.into(), phone: phone.into(), on })
+        Box::new(Correspondence {
+            means,
+            number: number.into(),
+            person: person.into(),
+            phone: phone.into(),
+            on,
+        })
     };
     let ask = Step::RequestInteragency { authority: "ЗАГС".into(), subject: "Брак".into() };
     let answer = Step::InteragencyAnswered { request: 1, answer: "Состоит".into() };

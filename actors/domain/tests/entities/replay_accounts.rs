@@ -2,14 +2,14 @@
 
 use crate::entities::{
     replay_cases::ADMIN,
-    world::{Apart, World},
+    world::{Partition, World},
 };
 use okno_domain::{
     account::{Account, Command, SignIn},
     directory,
     draft::{self, Draft, draft_id},
     exchange::Content,
-    office_sync::Why,
+    office_sync::ConflictKind,
     time::{HOUR_MS, MINUTE_MS},
 };
 
@@ -42,10 +42,10 @@ fn sign_in(session: &str, code_period: Option<u64>) -> Command {
     }))
 }
 
-fn with_account(id: &str) -> Apart {
-    let mut world = World::with_machine();
+fn with_account(id: &str) -> Partition {
+    let mut world = World::with_server();
     give(&mut world, id, &put());
-    Apart::of(world)
+    Partition::of(world)
 }
 
 fn open_sessions(world: &World, id: &str) -> Vec<String> {
@@ -67,7 +67,7 @@ fn a_session_that_was_opened_alone_goes_on_though_its_code_was_used_in_the_clust
         }
     }
     give(&mut apart.office, ANNA, &Command::SignOut { session: "b".into() });
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     assert_eq!(open_sessions(&apart.cluster, ANNA), ["a"]);
     assert_eq!(apart.cluster.accounts[ANNA].state.head().code_period, 8);
 }
@@ -77,7 +77,7 @@ fn a_device_has_the_session_that_its_browser_holds() {
     let mut apart = with_account(KIOSK);
     let request = apart.lose(|world| give(world, KIOSK, &sign_in("unheard", None)));
     apart.repeat(request, |world| give(world, KIOSK, &sign_in("held", None)));
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     assert_eq!(open_sessions(&apart.cluster, KIOSK), ["held"]);
 }
 
@@ -101,7 +101,10 @@ fn whoever_was_locked_out_meanwhile_gets_no_session_and_one_task() {
             give(&mut apart.office, ANNA, &command);
         }
         let tasks = apart.reunite();
-        assert_eq!((tasks.len(), tasks[0].why, &tasks[0].there["account"][..]), (1, Why::PersonBarred, name));
+        assert_eq!(
+            (tasks.len(), tasks[0].why, &tasks[0].there["account"][..]),
+            (1, ConflictKind::PersonBarred, name)
+        );
         assert_eq!(open_sessions(&apart.cluster, ANNA), [""; 0]);
     }
 }
@@ -113,7 +116,7 @@ fn an_office_sets_no_password_and_opens_no_session_for_another() {
     give(&mut apart.office, ANNA, &put());
     let (before, journal) = (apart.cluster.accounts[ANNA].state.clone(), apart.journal());
     for (office, entry) in ["dalnyaya", "tikhaya"].into_iter().zip(&journal) {
-        assert!(apart.cluster.retell(office, entry, false).is_some_and(|doubt| !doubt.stands));
+        assert!(apart.cluster.replay(office, entry, false).is_some_and(|doubt| !doubt.stands));
     }
     assert_eq!(apart.cluster.accounts[ANNA].state, before);
 }
@@ -126,7 +129,7 @@ fn of_two_texts_of_a_draft_the_later_one_stays() {
         world.give::<Draft>(&id, &draft::Command::Put { text: Content(text.into()), revision }).unwrap();
     };
     for office_last in [false, true] {
-        let mut apart = Apart::of(World::with_machine());
+        let mut apart = Partition::of(World::with_server());
         write(&mut apart.office, "office");
         apart.wait(MINUTE_MS);
         write(&mut apart.cluster, "cluster");
@@ -134,7 +137,7 @@ fn of_two_texts_of_a_draft_the_later_one_stays() {
         if office_last {
             write(&mut apart.office, "office again");
         }
-        assert_eq!(apart.whys(), []);
+        assert_eq!(apart.conflicts(), []);
         let text = apart.cluster.drafts[&id].state.head().text.clone().unwrap();
         assert_eq!(
             apart.cluster.body(&text).unwrap(),
@@ -143,6 +146,6 @@ fn of_two_texts_of_a_draft_the_later_one_stays() {
         assert_eq!(apart.cluster.bodies.len(), 1);
         write(&mut apart.office, "foreign");
         let entry = apart.journal().remove(0);
-        assert_eq!(apart.cluster.retell("dalnyaya", &entry, false).map(|doubt| doubt.stands), Some(false));
+        assert_eq!(apart.cluster.replay("dalnyaya", &entry, false).map(|doubt| doubt.stands), Some(false));
     }
 }

@@ -3,21 +3,21 @@
 
 use crate::entities::{
     laws::person,
-    world::{Apart, World},
+    world::{Partition, World},
 };
 use okno_domain::{
     case::{
         Case, Command, DocumentForm, Event, Opening, Reply, State, Step, StepKind,
         notices::Addresses,
         prints::Sheet,
-        scans::{Act, Change},
+        scans::{Action, Change},
     },
     catalogue::{self, Service, SourceFile, Term},
     channel, directory,
     entity::{Entity, EntityRef, Kind},
-    file::{self, Facts, File, FileId, FileRef, Media, Reader},
+    file::{self, File, FileId, FileInfo, FileRef, Media, Reader},
     notice::{Occasion, Rules},
-    office_sync::{Deed, Done, Entry, Far, Why},
+    office_sync::{ConflictKind, Decided, DeferredMessage, Entry, OfflineAction},
     time::{DAY_MS, HOUR_MS, MINUTE_MS},
 };
 use std::sync::Arc;
@@ -40,14 +40,14 @@ pub fn document(reference: &str) -> Command {
 /// Stores a file and returns a reference to it.
 pub fn file(world: &mut World, byte: u8, media: Media) -> FileRef {
     let id = FileId([byte; 32]);
-    let facts = Facts { size: 1_000, media, pages: 1, holders: vec![1, 2] };
+    let facts = FileInfo { size: 1_000, media, pages: 1, holders: vec![1, 2] };
     let stored = file::Command::Stored { facts, reader: Reader::Office("tikhaya".into()) };
     world.by(("node", "1"), |world| world.give::<File>(&id.to_string(), &stored)).unwrap();
     world.held::<File>(&id.to_string()).state.named(id, "лист").unwrap()
 }
 
 pub fn scan(document: u32, file: &FileRef) -> Command {
-    let act = Act::Add(vec![file.clone()]);
+    let act = Action::Add(vec![file.clone()]);
     Command::Scan(Box::new(Change {
         document,
         revision: None,
@@ -112,24 +112,24 @@ fn change_service(world: &mut World, change: impl FnOnce(&mut Service)) {
 
 /// Asserts that the case number and deadlines on the receipt are the same in the office and the cluster.
 #[track_caller]
-fn assert_receipt(apart: &Apart, id: &str) {
+fn assert_receipt(apart: &Partition, id: &str) {
     let [here, there] = [&apart.cluster, &apart.office].map(|world| case(world, id).head());
-    assert!(there.shown_number().is_some());
-    assert_eq!((here.shown_number(), &here.due), (there.shown_number(), &there.due));
+    assert!(there.public_number().is_some());
+    assert_eq!((here.public_number(), &here.due), (there.public_number(), &there.due));
 }
 
 #[test]
 fn a_reception_is_taken_over_as_it_was_with_its_timers_and_its_files() {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let (page, sheet) = (file(&mut world, 1, Media::Png), file(&mut world, 2, Media::Html));
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     let id = open(&mut apart.office);
     for command in [document("a"), scan(1, &page), Command::Advance { step: Step::Accept }, receipt(&sheet)] {
         apart.office.case(&id, &command).unwrap();
         apart.wait(MINUTE_MS);
     }
     apart.wait(DAY_MS);
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     assert_eq!(case(&apart.cluster, &id), case(&apart.office, &id));
     assert!(!apart.cluster.is_miscounted(&id));
     assert_eq!([&page, &sheet].map(|file| holders(&mut apart.cluster, file)), [1, 1]);
@@ -143,15 +143,15 @@ fn a_reception_is_taken_over_as_it_was_with_its_timers_and_its_files() {
 
 #[test]
 fn requests_that_crossed_the_breaking_line_count_once_and_the_receipts_number_wins() {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let page = file(&mut world, 1, Media::Png);
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     let id = apart.cross(open);
     assert_ne!(case(&apart.cluster, &id).head().number, case(&apart.office, &id).head().number);
     apart.cross(|world| world.case(&id, &document("a")).unwrap());
     apart.cross(|world| world.case(&id, &scan(1, &page)).unwrap());
     step(&mut apart.office, &id, Step::Accept);
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     assert_receipt(&apart, &id);
     assert_eq!(case(&apart.cluster, &id).documents().len(), 1);
     assert_eq!(holders(&mut apart.cluster, &page), 1);
@@ -160,16 +160,16 @@ fn requests_that_crossed_the_breaking_line_count_once_and_the_receipts_number_wi
 #[test]
 fn a_number_of_the_cluster_that_may_be_known_makes_a_task_and_stays_if_it_was_printed() {
     for printed in [false, true] {
-        let mut world = World::with_machine();
+        let mut world = World::with_server();
         let sheet = file(&mut world, 2, Media::Html);
-        let mut apart = Apart::of(world);
+        let mut apart = Partition::of(world);
         let id = apart.cross(open);
         apart.cross(|world| step(world, &id, Step::Accept));
         if printed {
             apart.cluster.case(&id, &receipt(&sheet)).unwrap();
         }
         let numbers = [&apart.office, &apart.cluster].map(|world| case(world, &id).head().number);
-        assert_eq!(apart.whys(), [(Why::NameTwice, !printed)]);
+        assert_eq!(apart.conflicts(), [(ConflictKind::NameTwice, !printed)]);
         assert_eq!(case(&apart.cluster, &id).head().number, numbers[usize::from(printed)]);
         assert_eq!(case(&apart.cluster, &id).steps().len(), 1);
     }
@@ -177,9 +177,9 @@ fn a_number_of_the_cluster_that_may_be_known_makes_a_task_and_stays_if_it_was_pr
 
 #[test]
 fn an_acceptance_that_is_repeated_after_midnight_makes_a_task_of_its_other_deadline() {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let id = open(&mut world);
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     let request = apart.lose(|world| step(world, &id, Step::Accept));
     apart.wait(DAY_MS);
     apart.repeat(request, |world| step(world, &id, Step::Accept));
@@ -187,27 +187,29 @@ fn an_acceptance_that_is_repeated_after_midnight_makes_a_task_of_its_other_deadl
     let tasks = apart.reunite();
     assert_eq!(
         (tasks.len(), tasks[0].why, &tasks[0].there["deadline"]),
-        (1, Why::TermChanged, &own.to_string())
+        (1, ConflictKind::TermChanged, &own.to_string())
     );
 }
 
 #[test]
 fn a_receipt_stands_whatever_catalogue_and_directory_say_now() {
     type Change = fn(&mut World);
-    let changes: [(Why, Change); 3] = [
-        (Why::ServiceEnded, |world| change_service(world, |service| service.active = false)),
-        (Why::TermChanged, |world| change_service(world, |service| service.execution = Term::working(9))),
-        (Why::PersonBarred, |world| {
+    let changes: [(ConflictKind, Change); 3] = [
+        (ConflictKind::ServiceEnded, |world| change_service(world, |service| service.active = false)),
+        (ConflictKind::TermChanged, |world| {
+            change_service(world, |service| service.execution = Term::working(9))
+        }),
+        (ConflictKind::PersonBarred, |world| {
             let remove = directory::Command::RemovePerson { id: "anna".into() };
             world.by(ADMIN, |world| world.directory(&remove)).unwrap();
         }),
     ];
     for (why, change) in changes {
-        let mut apart = Apart::of(World::with_machine());
+        let mut apart = Partition::of(World::with_server());
         change(&mut apart.cluster);
         let id = open(&mut apart.office);
         step(&mut apart.office, &id, Step::Accept);
-        let mut whys = apart.whys();
+        let mut whys = apart.conflicts();
         whys.dedup();
         assert_eq!(whys, [(why, true)]);
         // A later recount uses the terms that the case was accepted under.
@@ -218,11 +220,11 @@ fn a_receipt_stands_whatever_catalogue_and_directory_say_now() {
 
 #[test]
 fn documents_and_prints_are_found_under_their_new_numbers() {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let [first, second, signed] = [1, 2, 3].map(|byte| file(&mut world, byte, Media::Png));
     let [ours, theirs] = [4, 5].map(|byte| file(&mut world, byte, Media::Html));
     let id = world.by(PORTAL, open);
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     apart.cluster.by(PORTAL, |world| world.case(&id, &document("portal"))).unwrap();
     apart.cluster.case(&id, &receipt(&theirs)).unwrap();
     // This document's time differs between the two sides. The next two are identical, even in their time.
@@ -240,7 +242,7 @@ fn documents_and_prints_are_found_under_their_new_numbers() {
         apart.office.case(&id, &command).unwrap();
     }
     step(&mut apart.office, &id, Step::Accept);
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     assert_receipt(&apart, &id);
     let case = case(&apart.cluster, &id);
     let scanned = |number| case.scan(number).map(|scan| scan.files[0].id);
@@ -256,14 +258,14 @@ fn documents_and_prints_are_found_under_their_new_numbers() {
 
 #[test]
 fn an_acceptance_comes_into_force_against_a_withdrawal_and_the_work_goes_on() {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let id = world.by(PORTAL, open);
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     withdraw(&mut apart.cluster, &id);
     apart.wait(HOUR_MS);
     send(&mut apart.office, &id);
     let tasks = apart.reunite();
-    assert_eq!((tasks.len(), tasks[0].why, tasks[0].stands), (1, Why::CaseMoved, true));
+    assert_eq!((tasks.len(), tasks[0].why, tasks[0].stands), (1, ConflictKind::CaseMoved, true));
     assert_eq!([&tasks[0].there["state"], &tasks[0].there["by"]], ["withdrawn", "portal/epgu"]);
     assert_receipt(&apart, &id);
     assert_eq!(case(&apart.cluster, &id).state(), State::AtAuthority);
@@ -276,14 +278,14 @@ fn an_acceptance_comes_into_force_against_a_withdrawal_and_the_work_goes_on() {
 
 #[test]
 fn an_issue_comes_into_force_against_a_withdrawal_and_tasks_keep_the_steps_before_it() {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let id = open(&mut world);
     send(&mut world, &id);
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     withdraw(&mut apart.cluster, &id);
     make_ready(&mut apart.office, &id);
     issue(&mut apart.office, &id);
-    assert_eq!(apart.whys(), [false, false, true].map(|stands| (Why::CaseMoved, stands)));
+    assert_eq!(apart.conflicts(), [false, false, true].map(|stands| (ConflictKind::CaseMoved, stands)));
     assert_eq!(case(&apart.cluster, &id).head().life, case(&apart.office, &id).head().life);
 }
 
@@ -291,14 +293,14 @@ fn an_issue_comes_into_force_against_a_withdrawal_and_tasks_keep_the_steps_befor
 fn a_step_that_both_sides_took_needs_nobody_and_another_outcome_does() {
     let refusal =
         Step::ReceiveRefusal { reason: "нет оснований".into(), reference: String::new() };
-    for (theirs, whys) in [(result(), &[][..]), (refusal, &[(Why::CaseMoved, false)])] {
-        let mut world = World::with_machine();
+    for (theirs, whys) in [(result(), &[][..]), (refusal, &[(ConflictKind::CaseMoved, false)])] {
+        let mut world = World::with_server();
         let id = open(&mut world);
         send(&mut world, &id);
-        let mut apart = Apart::of(world);
+        let mut apart = Partition::of(world);
         apart.cluster.by(AUTHORITY, |world| step(world, &id, theirs));
         make_ready(&mut apart.office, &id);
-        assert_eq!(apart.whys(), whys);
+        assert_eq!(apart.conflicts(), whys);
         let case = case(&apart.cluster, &id);
         assert_eq!((case.state(), case.steps().len()), (State::ReadyForIssue, 4));
     }
@@ -307,30 +309,30 @@ fn a_step_that_both_sides_took_needs_nobody_and_another_outcome_does() {
 #[test]
 fn a_pause_that_began_later_is_not_ended_by_an_earlier_word() {
     let suspend = || Step::Suspend { reason: "more-papers".into(), term: None };
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let id = open(&mut world);
     send(&mut world, &id);
     step(&mut world, &id, suspend());
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     step(&mut apart.office, &id, Step::Resume { note: "у окна".into() });
     apart.wait(2 * DAY_MS);
     for theirs in [Step::Resume { note: String::new() }, suspend()] {
         apart.cluster.by(AUTHORITY, |world| step(world, &id, theirs));
     }
-    assert_eq!(apart.whys(), [(Why::CaseMoved, false)]);
+    assert_eq!(apart.conflicts(), [(ConflictKind::CaseMoved, false)]);
     assert_eq!(case(&apart.cluster, &id).state(), State::Suspended);
 }
 
 #[test]
 fn marks_that_the_cluster_set_in_ignorance_go() {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let (lying, running) = (open(&mut world), open(&mut world));
     send(&mut world, &lying);
     make_ready(&mut world, &lying);
     world.advance_to(world.now_ms + 27 * DAY_MS);
     send(&mut world, &running);
     world.advance_to(world.now_ms + 2 * DAY_MS);
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     make_ready(&mut apart.office, &running);
     issue(&mut apart.office, &lying);
     apart.wait(9 * DAY_MS);
@@ -341,21 +343,21 @@ fn marks_that_the_cluster_set_in_ignorance_go() {
         )
     };
     assert_eq!(marks(&apart.cluster), (true, true));
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     assert_eq!(marks(&apart.cluster), (false, false));
     assert!(!apart.cluster.is_miscounted(&running));
 }
 
 #[test]
 fn only_the_last_news_of_a_journal_is_told_to_the_applicant() {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let module = SourceFile::new("file", include_str!("../../../../ops/notices/mail-channel.toml"));
     let module = channel::files::read(&module).unwrap();
     let configure = channel::Command::Configure { settings: Box::new(module.settings) };
     world.by(ADMIN, |world| world.channel(&module.code, &configure)).unwrap();
     let rules = Rules::read(include_str!("../../../../ops/notices/rules.toml")).unwrap();
     world.load(catalogue::Command::LoadNotices(Arc::new(rules))).unwrap();
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     let [ready, issued] = [(); 2].map(|()| open(&mut apart.office));
     for id in [&ready, &issued] {
         let to = Addresses { email: "anna@example.test".into(), ..Addresses::default() };
@@ -366,7 +368,7 @@ fn only_the_last_news_of_a_journal_is_told_to_the_applicant() {
     }
     issue(&mut apart.office, &issued);
     apart.wait(HOUR_MS);
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     apart.wait(30 * MINUTE_MS);
     let told = |id| Vec::from_iter(case(&apart.cluster, id).notices().map(|notice| notice.occasion));
     assert_eq!((told(&ready), told(&issued)), (vec![Occasion::Ready], vec![]));
@@ -374,27 +376,27 @@ fn only_the_last_news_of_a_journal_is_told_to_the_applicant() {
 
 #[test]
 fn a_case_that_was_accepted_when_numbers_had_run_out_gets_one_from_the_cluster() {
-    let mut apart = Apart::of(World::with_machine());
+    let mut apart = Partition::of(World::with_server());
     let id = open(&mut apart.office);
     step(&mut apart.office, &id, Step::Accept);
     for entry in apart.journal().iter().filter(|entry| entry.request.is_some()) {
-        assert_eq!(apart.cluster.retell("tikhaya", entry, false), None);
+        assert_eq!(apart.cluster.replay("tikhaya", entry, false), None);
     }
-    assert!(case(&apart.cluster, &id).head().shown_number().is_some());
+    assert!(case(&apart.cluster, &id).head().public_number().is_some());
 }
 
 #[test]
 fn an_entry_of_another_office_or_one_that_no_program_makes_changes_nothing() {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let id = open(&mut world);
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     step(&mut apart.office, &id, Step::Accept);
     let other = open(&mut apart.office);
     let journal = apart.journal();
     let (accept, opening) = (&journal[0], &journal[1]);
     let with = |entry: &Entry, change: &dyn Fn(&mut Vec<Event>)| {
         let mut entry = entry.clone();
-        let Deed::Case(Done { events, .. }) = &mut entry.deed else { panic!("of a case") };
+        let OfflineAction::Case(Decided { events, .. }) = &mut entry.deed else { panic!("of a case") };
         change(events);
         entry
     };
@@ -417,8 +419,8 @@ fn an_entry_of_another_office_or_one_that_no_program_makes_changes_nothing() {
             Entry { origin: crate::entities::world::origin("kiosk", "kiosk-1", ""), ..accept.clone() },
             "ACCESS_DENIED",
         ),
-        ("tikhaya", sending(Far::FileHeld { office: "dalnyaya".into() }), "FIELD_INVALID"),
-        ("tikhaya", sending(Far::FileReleased), "FIELD_INVALID"),
+        ("tikhaya", sending(DeferredMessage::FileHeld { office: "dalnyaya".into() }), "FIELD_INVALID"),
+        ("tikhaya", sending(DeferredMessage::FileReleased), "FIELD_INVALID"),
         (
             "tikhaya",
             with_step(&|stepped| Arc::make_mut(&mut stepped.record).number = u32::MAX),
@@ -440,7 +442,7 @@ fn an_entry_of_another_office_or_one_that_no_program_makes_changes_nothing() {
         ),
     ];
     for (office, entry, reason) in wrong {
-        let doubt = apart.cluster.retell(office, &entry, false).expect("a task");
+        let doubt = apart.cluster.replay(office, &entry, false).expect("a task");
         assert_eq!((doubt.stands, &doubt.refusal.unwrap().reason[..]), (false, reason), "{entry:?}");
     }
     let steps = apart
@@ -450,6 +452,6 @@ fn an_entry_of_another_office_or_one_that_no_program_makes_changes_nothing() {
         .filter(|stored| stored.state.exists())
         .map(|stored| stored.state.steps().len());
     assert_eq!(Vec::from_iter(steps), [0]);
-    assert_eq!(apart.cluster.retell("tikhaya", accept, false), None);
+    assert_eq!(apart.cluster.replay("tikhaya", accept, false), None);
     assert!(case(&apart.cluster, &id).steps().map(|record| record.step.kind()).eq([StepKind::Accept]));
 }

@@ -6,13 +6,13 @@ use crate::entities::{
     laws::{person, steps},
     replay_cases::{AUTHORITY, PORTAL, document, file, open, receipt, scan},
     replay_queues::{counted, hall, queue},
-    world::{Apart, OFFSET_MINUTES, World},
+    world::{OFFSET_MINUTES, Partition, World},
 };
 use okno_domain::{
     case::{self, Case, State, Step, StepKind},
     entity::Entity,
     file::{File, FileRef, Media},
-    office_sync::Why,
+    office_sync::ConflictKind,
     queue::{Command, Destination, Event, Move, Purpose, Ticket, VisitOutcome},
     time::{DAY_MS, HOUR_MS, MINUTE_MS, local_date, local_hour_ms},
 };
@@ -160,7 +160,7 @@ proptest! {
         apart_work in vec((0_u8..9, work(), 0_i64..30), 1..24),
         quiet in proptest::bool::weighted(0.2),
     ) {
-        let mut world = World::with_machine();
+        let mut world = World::with_server();
         let files = [Media::Png, Media::Png, Media::Png, Media::Html, Media::Html];
         let files = Vec::from_iter((1..).zip(files).map(|(byte, media)| file(&mut world, byte, media)));
         let id = world.by(PORTAL, open);
@@ -168,7 +168,7 @@ proptest! {
         for work in &before {
             give(&mut world, work);
         }
-        let mut apart = Apart::of(world);
+        let mut apart = Partition::of(world);
         if let Some(work) = &crossed {
             apart.cross(|world| give(world, work));
         }
@@ -185,7 +185,7 @@ proptest! {
         let tasks = apart.reunite();
         apart.wait(HOUR_MS);
         let (here, there) = (apart.cluster.cases[&id].state.clone(), &apart.office.cases[&id].state);
-        prop_assert!(tasks.iter().all(|task| task.why != Why::Refused), "{:?}", tasks);
+        prop_assert!(tasks.iter().all(|task| task.why != ConflictKind::Refused), "{:?}", tasks);
         for kind in [StepKind::Accept, StepKind::Issue] {
             prop_assert_eq!(taken(&here, kind), taken(there, kind).max(taken(&own, kind)), "{:?}", kind);
         }
@@ -204,7 +204,7 @@ proptest! {
         }
         if quiet {
             prop_assert_eq!(tasks, []);
-            prop_assert_eq!(here.footing(None), there.footing(None));
+            prop_assert_eq!(here.precondition(None), there.precondition(None));
         }
     }
 
@@ -221,7 +221,7 @@ proptest! {
             play(&mut world, op);
             world.advance_to(world.now_ms + op.3.min(300) * 1_000);
         }
-        let mut apart = Apart::of(world);
+        let mut apart = Partition::of(world);
         let mut again = Vec::new();
         for (op, repeated) in lost.iter().filter_map(|(ops, repeated)| Some((ops.first()?, repeated))) {
             let Some(command) = in_hall(&apart.office, op) else { continue };
@@ -233,7 +233,7 @@ proptest! {
         }
         // A cluster that learns of the outage late keeps firing its timers.
         if !slow {
-            apart.cluster.say_alone(true);
+            apart.cluster.set_offline(true);
         }
         for (at, op) in alone.iter().enumerate() {
             play(&mut apart.office, op);

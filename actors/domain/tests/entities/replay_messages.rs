@@ -6,32 +6,32 @@ use crate::entities::{
     laws::person,
     registers::permits,
     replay_cases::{ADMIN, PORTAL, case, document, file, open, result, send, step},
-    world::{Apart, World},
+    world::{Partition, World},
 };
 use okno_domain::{
     case::{
-        AskBody, Command, ExchangeState, State, Step,
-        correspondence::{Means, Way},
-        inbox::Verdict,
+        Command, ExchangeState, RequestBody, State, Step,
+        correspondence::{Correspondence, Means},
+        inbox::ReviewResult,
         signatures::{Check, Signing, Subject},
     },
-    catalogue::{Ask, AskOrder, AskRequest, Process, SourceFile, Text, Wait},
+    catalogue::{GroupSpec, Process, RequestSpec, SendOrder, SourceFile, Text, Wait},
     channel,
     entity::Entity,
     entry::{Entry, entry_id},
     exchange::Content,
     file::Media,
-    office_sync::Why,
+    office_sync::ConflictKind,
     people::Applicant,
     time::{DAY_MS, MINUTE_MS},
-    transfer::{self, Purpose, Stands, Transfer},
+    transfer::{self, LineStatus, Purpose, Transfer},
 };
 use std::sync::Arc;
 
 /// Takes the office offline. With `moved`, the cluster's case also gets a document that the office does not
 /// know about.
-fn part(world: World, id: &str, moved: bool) -> Apart {
-    let mut apart = Apart::of(world);
+fn disconnect(world: World, id: &str, moved: bool) -> Partition {
+    let mut apart = Partition::of(world);
     if moved {
         apart.cluster.by(PORTAL, |world| world.case(id, &document("portal"))).unwrap();
     }
@@ -39,7 +39,7 @@ fn part(world: World, id: &str, moved: bool) -> Apart {
 }
 
 fn by_letter() -> Command {
-    let way = Way {
+    let way = Correspondence {
         means: Means::Letter,
         number: "1".into(),
         person: String::new(),
@@ -53,16 +53,16 @@ fn by_letter() -> Command {
 #[test]
 fn requests_leave_once_when_the_line_is_back_and_have_all_their_time() {
     for moved in [false, true] {
-        let mut world = World::with_machine();
+        let mut world = World::with_server();
         let module = SourceFile::new("file", include_str!("../../../../ops/modules/smev.toml"));
         let settings = Box::new(channel::files::read(&module).unwrap().settings);
         world.by(ADMIN, |world| world.channel("smev", &channel::Command::Configure { settings })).unwrap();
-        let ask = |code: &str| Ask {
+        let ask = |code: &str| GroupSpec {
             code: code.into(),
             title: Text { ru: "Запрос".into(), en: "Request".into() },
-            requests: vec![AskRequest { channel: "smev".into(), kind: "fns.egrul".into() }],
+            requests: vec![RequestSpec { channel: "smev".into(), kind: "fns.egrul".into() }],
             wait: Wait::All,
-            order: AskOrder::Parallel,
+            order: SendOrder::Parallel,
             blocking: true,
             mandatory: false,
             expires_ms: Some(DAY_MS),
@@ -78,7 +78,7 @@ fn requests_leave_once_when_the_line_is_back_and_have_all_their_time() {
             .unwrap();
         let id = open(&mut world);
         step(&mut world, &id, Step::Accept);
-        let mut apart = Apart::of(world);
+        let mut apart = Partition::of(world);
         if moved {
             step(
                 &mut apart.cluster,
@@ -87,7 +87,7 @@ fn requests_leave_once_when_the_line_is_back_and_have_all_their_time() {
             );
         }
         let asking = |code: &str| {
-            let body = AskBody { subject: code.into(), key: String::new(), body: Content(code.into()) };
+            let body = RequestBody { subject: code.into(), key: String::new(), body: Content(code.into()) };
             Command::Ask { code: code.into(), bodies: vec![body] }
         };
         let answered =
@@ -98,7 +98,7 @@ fn requests_leave_once_when_the_line_is_back_and_have_all_their_time() {
             apart.office.case(&id, &command).unwrap();
         }
         apart.wait(3 * DAY_MS);
-        assert_eq!(apart.whys(), []);
+        assert_eq!(apart.conflicts(), []);
         apart.wait(MINUTE_MS);
         let (world, case) = (&apart.cluster, case(&apart.cluster, &id));
         let open = case
@@ -115,12 +115,12 @@ fn requests_leave_once_when_the_line_is_back_and_have_all_their_time() {
 #[test]
 fn a_result_feeds_its_register_once_and_a_signature_finds_its_step() {
     for moved in [false, true] {
-        let mut world = World::with_machine();
+        let mut world = World::with_server();
         world.register(permits()).unwrap();
         let (content, signature) = (file(&mut world, 1, Media::Other), file(&mut world, 2, Media::Signature));
         let id = open(&mut world);
         send(&mut world, &id);
-        let mut apart = Apart::of(world);
+        let mut apart = Partition::of(world);
         if moved {
             step(&mut apart.cluster, &id, Step::Suspend { reason: "more-papers".into(), term: None });
             step(&mut apart.cluster, &id, Step::Resume { note: String::new() });
@@ -128,7 +128,7 @@ fn a_result_feeds_its_register_once_and_a_signature_finds_its_step() {
         step(&mut apart.office, &id, result());
         let signing = Signing { subject: Subject::Decision(3), content, signature, check: Check::Unchecked };
         apart.office.case(&id, &Command::SignStatement(Box::new(signing))).unwrap();
-        assert_eq!(apart.whys(), []);
+        assert_eq!(apart.conflicts(), []);
         assert_eq!(
             case(&apart.cluster, &id).signatures()[0].0.subject,
             Subject::Decision(if moved { 5 } else { 3 })
@@ -140,7 +140,7 @@ fn a_result_feeds_its_register_once_and_a_signature_finds_its_step() {
 #[test]
 fn a_transfer_register_hears_that_its_case_has_left() {
     for moved in [false, true] {
-        let mut world = World::with_machine();
+        let mut world = World::with_server();
         let id = open(&mut world);
         step(&mut world, &id, Step::Accept);
         let opening = transfer::Command::Open { authority: "bureau".into(), purpose: Purpose::Sets };
@@ -148,18 +148,18 @@ fn a_transfer_register_hears_that_its_case_has_left() {
         {
             world.give::<Transfer>("tikhaya:1", &command).unwrap();
         }
-        let mut apart = part(world, &id, moved);
+        let mut apart = disconnect(world, &id, moved);
         let listed = |world: &mut World| {
             world
                 .held::<Transfer>("tikhaya:1")
                 .state
                 .line(&id)
-                .is_some_and(|line| line.stands == Stands::Listed)
+                .is_some_and(|line| line.stands == LineStatus::Listed)
         };
         step(&mut apart.office, &id, Step::Withdraw { reason: String::new() });
         step(&mut apart.office, &id, Step::Archive);
         assert!(listed(&mut apart.cluster));
-        assert_eq!(apart.whys(), []);
+        assert_eq!(apart.conflicts(), []);
         assert!(!listed(&mut apart.cluster));
     }
 }
@@ -175,17 +175,18 @@ fn an_application_is_corrected_and_refused_and_two_corrections_make_a_task() {
         }
     };
     for (moved, corrected) in [(false, false), (true, false), (true, true)] {
-        let mut world = World::with_machine();
+        let mut world = World::with_server();
         let id = world.by(PORTAL, open);
-        let mut apart = part(world, &id, moved);
+        let mut apart = disconnect(world, &id, moved);
         if corrected {
             apart.cluster.case(&id, &correction("Иван")).unwrap();
         }
-        for command in [correction("Павел"), Command::Review(Verdict::Refused { reason: "не к нам".into() })]
+        for command in
+            [correction("Павел"), Command::Review(ReviewResult::Refused { reason: "не к нам".into() })]
         {
             apart.office.case(&id, &command).unwrap();
         }
-        assert_eq!(apart.whys(), Vec::from_iter(corrected.then_some((Why::CaseMoved, true))));
+        assert_eq!(apart.conflicts(), Vec::from_iter(corrected.then_some((ConflictKind::CaseMoved, true))));
         let [here, there] = [&apart.cluster, &apart.office].map(|world| case(world, &id));
         assert!(here.applicants().eq(there.applicants()));
         assert_eq!(

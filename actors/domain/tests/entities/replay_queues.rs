@@ -2,12 +2,12 @@
 
 use crate::entities::{
     replay_cases::PORTAL,
-    world::{Apart, World, moment},
+    world::{Partition, World, moment},
 };
 use okno_domain::{
     directory::{self, DayHours, QueueSettings},
     entity::Kind,
-    office_sync::{Deed, Done, Why},
+    office_sync::{ConflictKind, Decided, OfflineAction},
     queue::{
         BookingRef, BookingState, Command, Event, Purpose, Queue, Reply, Tally, TicketRef, VisitOutcome,
     },
@@ -20,7 +20,7 @@ const NODE: (&str, &str) = ("node", "1");
 
 /// Returns a world whose office is open from 8:00 to 20:00.
 pub fn hall(auto_call: bool) -> World {
-    let mut world = World::with_machine();
+    let mut world = World::with_server();
     let hours =
         (1..=7).map(|weekday| DayHours { weekday, opens_minute: 480, closes_minute: 1_200 }).collect();
     let settings = QueueSettings { office: OFFICE.into(), hours, auto_call, ..QueueSettings::default() };
@@ -104,7 +104,7 @@ fn timers(world: &World) -> Vec<String> {
 #[test]
 fn while_the_office_is_alone_its_queue_takes_only_bookings_and_its_timers_rest() {
     let mut world = hall(true);
-    world.say_alone(false);
+    world.set_offline(false);
     assert!(world.queue_events.is_empty(), "a queue that there is not needs nothing");
     take(&mut world);
     world.queue(OFFICE, &Command::OpenWindow { window: "1".into() }).unwrap();
@@ -114,7 +114,7 @@ fn while_the_office_is_alone_its_queue_takes_only_bookings_and_its_timers_rest()
         Command::Attended { window: "1".into(), term: 1 },
     );
     world.by(NODE, |world| world.queue(OFFICE, &lost)).unwrap();
-    world.say_alone(true);
+    world.set_offline(true);
     let refusal = world.queue(OFFICE, &Command::OpenWindow { window: "2".into() }).unwrap_err();
     assert_eq!(refusal.reason, "OFFICE_ALONE");
     for word in [&back, &lost] {
@@ -129,7 +129,7 @@ fn while_the_office_is_alone_its_queue_takes_only_bookings_and_its_timers_rest()
         (&BookingState::Booked, vec![])
     );
 
-    world.say_alone(false);
+    world.set_offline(false);
     assert_eq!(timers(&world), ["due", "close", "sweep"]);
     world.advance_to(world.now_ms + MINUTE_MS);
     assert_eq!((states(&world), queue(&world).bookings().count(), counted(&world).unserved), (vec![], 0, 2));
@@ -137,8 +137,8 @@ fn while_the_office_is_alone_its_queue_takes_only_bookings_and_its_timers_rest()
 
 #[test]
 fn days_that_are_told_late_are_counted_each_on_its_own_and_the_numbers_go_on() {
-    let mut apart = Apart::of(hall(false));
-    apart.cluster.say_alone(true);
+    let mut apart = Partition::of(hall(false));
+    apart.cluster.set_offline(true);
     for _ in 0..3 {
         apart.wait(DAY_MS);
         take(&mut apart.office);
@@ -146,7 +146,7 @@ fn days_that_are_told_late_are_counted_each_on_its_own_and_the_numbers_go_on() {
         serve(&mut apart.office);
         consult(&mut apart.office);
     }
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     apart.wait(MINUTE_MS);
     assert_eq!(queue(&apart.cluster), &{
         // Compare everything except the case numbers, of which each side has its own.
@@ -171,10 +171,10 @@ fn every_request_that_crossed_the_breaking_line_is_recorded_once() {
     ];
     let mut world = hall(false);
     for call in calls {
-        let mut apart = Apart::of(world);
+        let mut apart = Partition::of(world);
         apart.cross(call);
         let before = queue(&apart.cluster).clone();
-        assert_eq!(apart.whys(), []);
+        assert_eq!(apart.conflicts(), []);
         assert_eq!(queue(&apart.cluster), &before);
         world = apart.cluster;
     }
@@ -183,12 +183,12 @@ fn every_request_that_crossed_the_breaking_line_is_recorded_once() {
 
 #[test]
 fn tickets_that_nobody_was_told_of_give_way_to_those_on_paper() {
-    let mut apart = Apart::of(hall(false));
+    let mut apart = Partition::of(hall(false));
     apart.lose(|world| take_for(world, "paper"));
     let second = apart.lose(take);
     apart.lose(call);
     assert_eq!(apart.repeat(second, take).number, "П001");
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     assert_eq!(states(&apart.cluster), ["П001 waiting", "П002 closed"]);
     assert_eq!(queue(&apart.cluster).ticket(&call(&mut apart.office)).unwrap().service, "");
     assert_eq!((queue(&apart.cluster).board().1.len(), counted(&apart.cluster).visits), (0, 0));
@@ -199,10 +199,10 @@ fn tickets_that_nobody_was_told_of_give_way_to_those_on_paper() {
 fn a_window_has_the_visitor_whom_the_office_called() {
     let mut world = hall(false);
     let (_, second) = (take(&mut world), take(&mut world));
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     apart.lose(call);
     ticket(&mut apart.office, &Command::CallNumber { ticket: second, window: "1".into() });
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     assert_eq!(states(&apart.cluster), ["П001 waiting", "П002 called"]);
     let board = queue(&apart.cluster).board_tail().map(|entry| (entry.sequence, entry.state.name()));
     assert_eq!(Vec::from_iter(board), [(1, "called"), (2, "gone"), (3, "called")]);
@@ -212,34 +212,34 @@ fn a_window_has_the_visitor_whom_the_office_called() {
 fn a_ticket_that_ended_in_the_cluster_goes_on_as_in_the_office_and_is_counted_once() {
     let mut world = hall(false);
     let name = take(&mut world);
-    let mut apart = Apart::of(world);
+    let mut apart = Partition::of(world);
     apart.lose(|world| ticket(world, &Command::Leave { ticket: name.clone() }));
     call(&mut apart.office);
     begin(&mut apart.office, &name);
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     finish(&mut apart.cluster, &name);
     assert_eq!((states(&apart.cluster), counted(&apart.cluster).visits), (vec!["П001 finished".into()], 1));
 }
 
 #[test]
 fn the_name_of_a_served_ticket_that_is_given_again_makes_a_task() {
-    let mut apart = Apart::of(hall(false));
+    let mut apart = Partition::of(hall(false));
     take(&mut apart.cluster);
     serve(&mut apart.cluster);
     take(&mut apart.office);
     serve(&mut apart.office);
-    assert_eq!(apart.whys(), [(Why::NameTwice, true)]);
+    assert_eq!(apart.conflicts(), [(ConflictKind::NameTwice, true)]);
     assert_eq!(counted(&apart.cluster).served, 2);
 }
 
 #[test]
 fn two_bookings_of_one_slot_both_stand_and_hold_it_until_both_are_gone() {
-    let mut apart = Apart::of(hall(false));
-    apart.cluster.say_alone(true);
+    let mut apart = Partition::of(hall(false));
+    apart.cluster.set_offline(true);
     let theirs = apart.cluster.by(PORTAL, |world| book(world, "2026-03-03T12:00"));
     let ours = book(&mut apart.office, "2026-03-03T12:00");
     let tasks = apart.reunite();
-    assert_eq!((tasks.len(), tasks[0].why, tasks[0].stands), (1, Why::SlotTaken, true));
+    assert_eq!((tasks.len(), tasks[0].why, tasks[0].stands), (1, ConflictKind::SlotTaken, true));
     assert_eq!(tasks[0].there["booking"], theirs.code);
     for booking in [ours, theirs] {
         assert!(queue(&apart.cluster).slot_taken("", moment("2026-03-03T12:00")));
@@ -253,14 +253,14 @@ fn a_visitor_who_came_with_a_cancelled_booking_keeps_the_ticket_and_one_who_did_
     let mut world = hall(false);
     let [came, stayed] =
         ["2026-03-02T14:00", "2026-03-02T13:00"].map(|time| world.by(PORTAL, |world| book(world, time)));
-    let mut apart = Apart::of(world);
-    apart.cluster.say_alone(true);
+    let mut apart = Partition::of(world);
+    apart.cluster.set_offline(true);
     for booking in [came.clone(), stayed.clone()] {
         apart.cluster.by(PORTAL, |world| world.queue(OFFICE, &Command::CancelBooking { booking })).unwrap();
     }
     apart.wait(4 * HOUR_MS);
     ticket(&mut apart.office, &Command::CheckIn { booking: came.clone() });
-    assert_eq!(apart.whys(), [(Why::BookingCancelled, true)]);
+    assert_eq!(apart.conflicts(), [(ConflictKind::BookingCancelled, true)]);
     assert_eq!(
         [came, stayed].map(|name| queue(&apart.cluster).booking(&name).unwrap().state.name()),
         ["came", "cancelled"]
@@ -270,8 +270,8 @@ fn a_visitor_who_came_with_a_cancelled_booking_keeps_the_ticket_and_one_who_did_
 
 #[test]
 fn once_the_cluster_knows_of_the_break_its_codes_are_not_the_offices() {
-    let mut apart = Apart::of(hall(false));
-    apart.cluster.say_alone(true);
+    let mut apart = Partition::of(hall(false));
+    apart.cluster.set_offline(true);
     let (mut theirs, mut ours) = (Vec::new(), Vec::new());
     for hour in 10..18 {
         // The same request ids give the same random numbers.
@@ -285,11 +285,11 @@ fn once_the_cluster_knows_of_the_break_its_codes_are_not_the_offices() {
 
 #[test]
 fn a_booking_that_both_sides_made_stands_under_the_code_that_the_visitor_has() {
-    let mut apart = Apart::of(hall(false));
+    let mut apart = Partition::of(hall(false));
     // Simulate a recovery of the cluster, after which it issues different codes.
     apart.cluster.generation = 2;
     let ours = apart.cross(|world| book(world, "2026-03-03T12:00"));
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     let booked = queue(&apart.cluster).bookings().filter(|booking| booking.state == BookingState::Booked);
     assert_eq!(booked.map(|booking| &booking.booking).collect::<Vec<_>>(), [&ours]);
     assert_eq!(queue(&apart.cluster).bookings().count(), 2);
@@ -297,17 +297,17 @@ fn a_booking_that_both_sides_made_stands_under_the_code_that_the_visitor_has() {
 
 #[test]
 fn a_code_that_was_given_twice_keeps_both_slots() {
-    let mut apart = Apart::of(hall(false));
+    let mut apart = Partition::of(hall(false));
     // Booking codes are derived from request ids.
     let request = apart.lose(|_| ());
     let theirs = apart.cluster.by(PORTAL, |world| book(world, "2026-03-03T12:00"));
     assert_eq!(apart.repeat(request, |world| book(world, "2026-03-03T15:00")), theirs);
     let journal = apart.journal();
-    let task = apart.cluster.retell(OFFICE, &journal[0], false).unwrap();
-    assert_eq!((task.why, task.stands), (Why::NameTwice, true));
+    let task = apart.cluster.replay(OFFICE, &journal[0], false).unwrap();
+    assert_eq!((task.why, task.stands), (ConflictKind::NameTwice, true));
     let ours = BookingRef { code: task.there["new_code"].clone(), ..theirs.clone() };
     apart.office.queue(OFFICE, &Command::CancelBooking { booking: theirs.clone() }).unwrap();
-    assert_eq!(apart.whys(), []);
+    assert_eq!(apart.conflicts(), []);
     assert_eq!(
         [theirs, ours].map(|name| queue(&apart.cluster).booking(&name).unwrap().state.name()),
         ["booked", "cancelled"]
@@ -316,12 +316,12 @@ fn a_code_that_was_given_twice_keeps_both_slots() {
 
 #[test]
 fn a_ticket_of_another_office_of_tomorrow_or_without_a_name_is_not_taken() {
-    let mut apart = Apart::of(hall(false));
+    let mut apart = Partition::of(hall(false));
     take(&mut apart.office);
     let entry = apart.journal().remove(0);
     let with = |change: fn(&mut okno_domain::queue::Ticket)| {
         let mut entry = entry.clone();
-        let Deed::Queue(Done { events, .. }) = &mut entry.deed else { panic!("of the queue") };
+        let OfflineAction::Queue(Decided { events, .. }) = &mut entry.deed else { panic!("of the queue") };
         let Event::Moved(moved) = &mut events[0] else { panic!("a move") };
         change(Arc::make_mut(&mut moved.ticket));
         (OFFICE, entry)
@@ -333,7 +333,7 @@ fn a_ticket_of_another_office_of_tomorrow_or_without_a_name_is_not_taken() {
         with(|ticket| ticket.wait_from_ms = i64::MIN),
         with(|ticket| ticket.service = "\0".into()),
     ] {
-        assert!(apart.cluster.retell(office, &entry, false).is_some_and(|doubt| !doubt.stands), "{entry:?}");
+        assert!(apart.cluster.replay(office, &entry, false).is_some_and(|doubt| !doubt.stands), "{entry:?}");
     }
     assert!(apart.cluster.queue_events.is_empty());
 }

@@ -7,11 +7,11 @@ use crate::entities::{
 use okno_domain::{
     case::{
         Command, DocumentForm, Opening, Step,
-        scans::{Act, Change, FILES_MAX, Scan},
-        set::Way,
+        scans::{Action, Change, FILES_MAX, Scan},
+        set::Medium,
     },
     entity::Refusal,
-    file::{self, Facts, File, FileId, FileRef, KEPT_DAYS, Media, Reader, plain_name},
+    file::{self, File, FileId, FileInfo, FileRef, Media, RETENTION_DAYS, Reader, plain_name},
     level,
     time::DAY_MS,
 };
@@ -25,7 +25,7 @@ impl Desk {
     /// Creates a fixture with a draft case that has one document.
     fn new() -> Self {
         let mut world = World::with_office();
-        world.level = level::PAPERS;
+        world.level = level::DOCUMENTS;
         let (case, opened) = world.open(&Opening::new("tikhaya", "paper", [person()]).into());
         opened.unwrap();
         let mut desk = Self { world, case };
@@ -41,7 +41,7 @@ impl Desk {
 
     fn store(&mut self, byte: u8, media: Media, pages: u32) -> FileRef {
         let id = FileId([byte; 32]);
-        let facts = Facts { size: 1_000, media, pages, holders: vec![1, 2] };
+        let facts = FileInfo { size: 1_000, media, pages, holders: vec![1, 2] };
         let officer = std::mem::replace(&mut self.world.origin, origin("node", "1", ""));
         let stored = file::Command::Stored { facts, reader: Reader::Office("tikhaya".into()) };
         self.world.give::<File>(&id.to_string(), &stored).unwrap();
@@ -53,13 +53,13 @@ impl Desk {
         &self.world.held::<File>(&id.to_string()).state
     }
 
-    fn act_on(&mut self, document: u32, act: Act) -> Result<(), Refusal> {
+    fn act_on(&mut self, document: u32, act: Action) -> Result<(), Refusal> {
         let change =
             Change { document, revision: None, case_bytes_max: 150_000, act, check: Default::default() };
         self.world.case(&self.case, &Command::Scan(Box::new(change))).map(drop)
     }
 
-    fn act(&mut self, act: Act) -> Result<(), String> {
+    fn act(&mut self, act: Action) -> Result<(), String> {
         self.act_on(1, act).map_err(|refusal| refusal.reason)
     }
 
@@ -72,8 +72,8 @@ impl Desk {
     }
 }
 
-fn arrange(pages: &[(&FileRef, u32, u8)], more: &[&FileRef]) -> Act {
-    Act::Arrange {
+fn arrange(pages: &[(&FileRef, u32, u8)], more: &[&FileRef]) -> Action {
+    Action::Arrange {
         pages: pages.iter().map(|(file, page, turn)| (file.id, *page, *turn)).collect(),
         more: more.iter().copied().cloned().collect(),
         without: Vec::new(),
@@ -84,9 +84,9 @@ fn arrange(pages: &[(&FileRef, u32, u8)], more: &[&FileRef]) -> Act {
 fn pages_are_turned_moved_and_scanned_again_until_acceptance() {
     let mut desk = Desk::new();
     let (tiff, blurred) = (desk.store(1, Media::Tiff, 2), desk.store(2, Media::Jpeg, 1));
-    desk.act(Act::Add(vec![tiff.clone()])).unwrap();
+    desk.act(Action::Add(vec![tiff.clone()])).unwrap();
     assert_eq!(desk.scan().whole(), Some(&tiff));
-    desk.act(Act::Add(vec![blurred.clone(), tiff.clone(), blurred.clone()])).unwrap();
+    desk.act(Action::Add(vec![blurred.clone(), tiff.clone(), blurred.clone()])).unwrap();
     assert_eq!((desk.scan().pages.len(), desk.scan().whole()), (3, None));
 
     let sharp = desk.store(3, Media::Jpeg, 1);
@@ -94,7 +94,10 @@ fn pages_are_turned_moved_and_scanned_again_until_acceptance() {
     assert_eq!(desk.act(arrange(&pages, &[])), Err("FIELD_INVALID".into()));
     assert_eq!(desk.act(arrange(&[(&tiff, 3, 0)], &[])), Err("FIELD_INVALID".into()));
     desk.act(arrange(&pages, &[&sharp])).unwrap();
-    assert_eq!(desk.scan().shown().collect::<Vec<_>>(), [(sharp.id, 1, 0), (tiff.id, 2, 1), (tiff.id, 1, 0)]);
+    assert_eq!(
+        desk.scan().displayed().collect::<Vec<_>>(),
+        [(sharp.id, 1, 0), (tiff.id, 2, 1), (tiff.id, 1, 0)]
+    );
     let stale = Change {
         document: 1,
         revision: Some(2),
@@ -107,13 +110,13 @@ fn pages_are_turned_moved_and_scanned_again_until_acceptance() {
 
     desk.world.case(&desk.case, &Command::Advance { step: Step::Accept }).unwrap();
     assert_eq!(desk.act(arrange(&[], &[])), Err("SCAN_FIXED".into()));
-    assert_eq!(desk.act(Act::Add(vec![blurred.clone()])), Err("SCAN_FIXED".into()));
+    assert_eq!(desk.act(Action::Add(vec![blurred.clone()])), Err("SCAN_FIXED".into()));
     // A scan added after the step can be changed until the next one.
     desk.add_document();
-    desk.act_on(2, Act::Add(vec![tiff.clone()])).unwrap();
+    desk.act_on(2, Action::Add(vec![tiff.clone()])).unwrap();
     desk.act_on(2, arrange(&[], &[])).unwrap();
 
-    desk.wait_days(KEPT_DAYS - 1);
+    desk.wait_days(RETENTION_DAYS - 1);
     assert!(desk.file(blurred.id).head().kept.is_some());
     desk.wait_days(1);
     assert!(desk.file(blurred.id).head().kept.is_none());
@@ -129,13 +132,14 @@ fn a_certification_is_of_the_very_bytes_and_ends_with_them() {
     let mut desk = Desk::new();
     let (front, back) = (desk.store(1, Media::Jpeg, 1), desk.store(2, Media::Jpeg, 1));
     let (pdf, signature) = (desk.store(3, Media::Pdf, 2), desk.store(4, Media::Signature, 0));
-    let certify = |signs: &FileRef, with: &FileRef| Act::Certify { signs: signs.id, signature: with.clone() };
+    let certify =
+        |signs: &FileRef, with: &FileRef| Action::Certify { signs: signs.id, signature: with.clone() };
     assert_eq!(desk.act(certify(&pdf, &signature)), Err("SCAN_MISSING".into()));
-    assert_eq!(desk.act(Act::Add(vec![signature.clone()])), Err("FIELD_INVALID".into()));
-    desk.act(Act::Add(vec![front.clone(), back.clone()])).unwrap();
-    desk.act(Act::Sign { signs: back.id, signature: signature.clone() }).unwrap();
+    assert_eq!(desk.act(Action::Add(vec![signature.clone()])), Err("FIELD_INVALID".into()));
+    desk.act(Action::Add(vec![front.clone(), back.clone()])).unwrap();
+    desk.act(Action::Sign { signs: back.id, signature: signature.clone() }).unwrap();
     assert_eq!(desk.act(certify(&pdf, &signature)), Err("SCAN_NOT_WHOLE".into()));
-    desk.act(Act::Composed(pdf.clone())).unwrap();
+    desk.act(Action::Composed(pdf.clone())).unwrap();
     assert_eq!(desk.act(certify(&front, &signature)), Err("SCAN_CHANGED".into()));
     assert_eq!(desk.act(certify(&pdf, &front)), Err("SIGNATURE_EXPECTED".into()));
     desk.act(certify(&pdf, &signature)).unwrap();
@@ -145,7 +149,7 @@ fn a_certification_is_of_the_very_bytes_and_ends_with_them() {
     let scan = desk.scan();
     assert_eq!((&scan.certified, scan.whole(), scan.signatures.len()), (&None, None, 0));
     desk.world.case(&desk.case, &Command::RemoveDocument { document: 1 }).unwrap();
-    desk.wait_days(KEPT_DAYS);
+    desk.wait_days(RETENTION_DAYS);
     for file in [front, back, pdf, signature] {
         assert_eq!(desk.file(file.id).head().kept, None);
     }
@@ -157,19 +161,19 @@ fn what_went_out_stays_and_what_was_taken_out_does_not_go() {
     let (tiff, xml, pdf) =
         (desk.store(1, Media::Tiff, 2), desk.store(2, Media::Xml, 0), desk.store(3, Media::Pdf, 1));
     let [own, first, second] = [4, 5, 6].map(|byte| desk.store(byte, Media::Signature, 0));
-    desk.act(Act::Add(vec![xml.clone(), tiff.clone()])).unwrap();
+    desk.act(Action::Add(vec![xml.clone(), tiff.clone()])).unwrap();
     assert_eq!(desk.scan().whole(), Some(&tiff));
-    desk.act(Act::Sign { signs: tiff.id, signature: own }).unwrap();
+    desk.act(Action::Sign { signs: tiff.id, signature: own }).unwrap();
     desk.act(arrange(&[(&tiff, 2, 0)], &[])).unwrap();
-    desk.act(Act::Composed(pdf.clone())).unwrap();
-    desk.act(Act::Certify { signs: pdf.id, signature: first.clone() }).unwrap();
+    desk.act(Action::Composed(pdf.clone())).unwrap();
+    desk.act(Action::Certify { signs: pdf.id, signature: first.clone() }).unwrap();
     desk.world.case(&desk.case, &Command::Advance { step: Step::Accept }).unwrap();
     let service = desk.world.catalogue.service("paper").unwrap();
-    let set = desk.world.cases[&desk.case].state.set(service, Way::Channel);
+    let set = desk.world.cases[&desk.case].state.set(service, Medium::Channel);
     assert_eq!(set.files(), [xml.id, pdf.id, first.id]);
 
-    desk.act(Act::Certify { signs: pdf.id, signature: second }).unwrap();
-    desk.wait_days(KEPT_DAYS);
+    desk.act(Action::Certify { signs: pdf.id, signature: second }).unwrap();
+    desk.wait_days(RETENTION_DAYS);
     assert!(desk.file(first.id).head().kept.is_some());
 }
 
@@ -179,9 +183,9 @@ fn a_printed_form_stays_one_and_a_late_hold_makes_a_file_missed() {
     desk.store(1, Media::Html, 0);
     assert_eq!(desk.store(1, Media::Other, 0).media, Media::Html);
     let late = desk.store(2, Media::Jpeg, 1);
-    desk.wait_days(KEPT_DAYS);
+    desk.wait_days(RETENTION_DAYS);
     assert_eq!(desk.file(late.id).named(late.id, "скан"), None);
-    desk.act(Act::Add(vec![late.clone()])).unwrap();
+    desk.act(Action::Add(vec![late.clone()])).unwrap();
     assert_eq!(desk.file(late.id).named(late.id, "скан"), Some(late));
 }
 
@@ -191,11 +195,11 @@ fn a_portal_changes_its_own_documents_and_certifies_nothing() {
     let (pdf, signature) = (desk.store(1, Media::Pdf, 1), desk.store(2, Media::Signature, 0));
     desk.world.origin = origin("portal", "portal-1", "");
     desk.add_document();
-    assert_eq!(desk.act(Act::Add(vec![pdf.clone()])), Err("ACCESS_DENIED".into()));
-    desk.act_on(2, Act::Add(vec![pdf.clone()])).unwrap();
-    desk.act_on(2, Act::Sign { signs: pdf.id, signature: signature.clone() }).unwrap();
+    assert_eq!(desk.act(Action::Add(vec![pdf.clone()])), Err("ACCESS_DENIED".into()));
+    desk.act_on(2, Action::Add(vec![pdf.clone()])).unwrap();
+    desk.act_on(2, Action::Sign { signs: pdf.id, signature: signature.clone() }).unwrap();
     assert_eq!(
-        desk.act_on(2, Act::Certify { signs: pdf.id, signature }).unwrap_err().reason,
+        desk.act_on(2, Action::Certify { signs: pdf.id, signature }).unwrap_err().reason,
         "ACCESS_DENIED"
     );
 }
@@ -204,13 +208,13 @@ fn a_portal_changes_its_own_documents_and_certifies_nothing() {
 fn documents_and_cases_have_bounds() {
     let mut desk = Desk::new();
     let files: Vec<_> = (0..=FILES_MAX).map(|byte| desk.store(byte as u8, Media::Png, 1)).collect();
-    assert_eq!(desk.act(Act::Add(files.clone())), Err("CASE_LIMIT".into()));
-    desk.act(Act::Add(files[1..].to_vec())).unwrap();
+    assert_eq!(desk.act(Action::Add(files.clone())), Err("CASE_LIMIT".into()));
+    desk.act(Action::Add(files[1..].to_vec())).unwrap();
     desk.add_document();
     let thick = desk.store(200, Media::Pdf, u32::MAX);
-    assert_eq!(desk.act_on(2, Act::Add(vec![thick])).unwrap_err().reason, "CASE_LIMIT");
+    assert_eq!(desk.act_on(2, Action::Add(vec![thick])).unwrap_err().reason, "CASE_LIMIT");
     let large = FileRef { size: 50_001, ..desk.store(201, Media::Pdf, 1) };
-    assert_eq!(desk.act_on(2, Act::Add(vec![large])).unwrap_err().reason, "CASE_FILES_LIMIT");
+    assert_eq!(desk.act_on(2, Action::Add(vec![large])).unwrap_err().reason, "CASE_FILES_LIMIT");
     desk.world.level = level::CALENDARS;
     assert_eq!(desk.act(arrange(&[], &[])), Err("FEATURE_LEVEL_LOW".into()));
 }

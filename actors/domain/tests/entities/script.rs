@@ -18,7 +18,7 @@
 use crate::entities::world::{World, local, moment, origin};
 use goldenscript::Command;
 use okno_domain::{
-    case::{self, Case, DocumentForm, Mark, State, Step},
+    case::{self, Case, DocumentForm, Marker, State, Step},
     catalogue::{DayKind, Holiday, Term},
     directory::{self, Office, Person, Role, Window},
     entity::Refusal,
@@ -446,7 +446,7 @@ fn show_case(case: &Case) -> String {
     for applicant in case.applicants() {
         text.push_str(&format!("applicant {}\n", applicant.display_name()));
     }
-    if let Some(number) = head.shown_number() {
+    if let Some(number) = head.public_number() {
         text.push_str(&format!("number {number}\n"));
     }
     if let Some(due) = &head.due {
@@ -456,7 +456,7 @@ fn show_case(case: &Case) -> String {
             due.accepted_on, due.catalogue_version, due.deadlines.execution.date, due.deadlines.ready.date
         ));
     }
-    for mark in Mark::ALL {
+    for mark in Marker::ALL {
         if let Some(at) = *head.marks.clone().get_mut(mark) {
             text.push_str(&format!("mark {} since {}\n", mark.timer(), local(at)));
         }
@@ -491,7 +491,7 @@ fn show_case(case: &Case) -> String {
             request.answered_ms.map_or_else(|| "open".into(), |at| format!("answered {}", local(at)));
         text.push_str(&format!("request {} to {}: {answered}\n", request.number, request.authority));
     }
-    crate::entities::channels::show_dealings(case, &mut text);
+    crate::entities::channels::show_traffic(case, &mut text);
     for step in case.steps() {
         let stamp = &step.stamp;
         text.push_str(&format!(

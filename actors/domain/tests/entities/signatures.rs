@@ -7,10 +7,10 @@ use crate::entities::{
 use okno_domain::{
     case::{
         Command, Opening, Step,
-        signatures::{Check, Fault, Found, SIGNED_MAX, Signing, Subject},
+        signatures::{Check, Fault, Recheck, SIGNED_MAX, Signing, Subject},
     },
     directory::{self, Person, Role},
-    file::{self, Facts, File, FileId, FileRef, Media, Reader},
+    file::{self, File, FileId, FileInfo, FileRef, Media, Reader},
     level,
 };
 
@@ -22,7 +22,7 @@ fn give(world: &mut World, case: &str, (kind, id): (&str, &str), command: Comman
 fn stored(world: &mut World, byte: u8, media: Media) -> FileRef {
     let id = FileId([byte; 32]);
     world.origin = origin("node", "1", "");
-    let facts = Facts { size: 1_000, media, pages: 0, holders: vec![1, 2] };
+    let facts = FileInfo { size: 1_000, media, pages: 0, holders: vec![1, 2] };
     world
         .give::<File>(
             &id.to_string(),
@@ -76,7 +76,7 @@ fn a_decision_is_signed_by_who_took_it_or_a_head_and_only_nodes_note_checks() {
     assert_eq!(checks(&world), [Check::Unchecked, Check::Unchecked]);
 
     let (stamp, check) = (world.cases[&case].state.signatures()[1].1.clone(), Check::Invalid(Fault::NotOwn));
-    let found = Found {
+    let found = Recheck {
         subject: Subject::Decision(1),
         content: content.id,
         signature: signature.id,
@@ -95,6 +95,6 @@ fn a_decision_is_signed_by_who_took_it_or_a_head_and_only_nodes_note_checks() {
         let answer = give(&mut world, &case, anna, sign(Subject::Decision(1), &more, Check::Unchecked));
         assert_eq!(answer.err().as_deref(), (count == SIGNED_MAX).then_some("CASE_LIMIT"));
     }
-    world.level = level::PAPERS;
+    world.level = level::DOCUMENTS;
     assert_eq!(give(&mut world, &case, anna, plain()).unwrap_err(), "FEATURE_LEVEL_LOW");
 }

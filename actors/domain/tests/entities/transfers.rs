@@ -6,14 +6,14 @@ use crate::entities::{
 };
 use okno_domain::{
     case::{
-        self, AskBody, AskingState, Case, DocumentForm, Opening, State, Step,
+        self, Case, DocumentForm, GroupState, Opening, RequestBody, State, Step,
         handover::{Dispatch, SET_KIND},
-        inbox::Verdict,
-        scans::{Act, Change},
-        set::{Lack, Way},
+        inbox::ReviewResult,
+        scans::{Action, Change},
+        set::{Medium, Missing},
     },
-    catalogue::{self, Ask, AskOrder, AskRequest, Catalogue, Process, SourceFile, Text, Wait, files},
-    channel::{self, MessageState, Said, Settings, Take},
+    catalogue::{self, Catalogue, GroupSpec, Process, RequestSpec, SendOrder, SourceFile, Text, Wait, files},
+    channel::{self, MessageState, Settings, Take, VerdictKind},
     entity::{Decision, Entity, EntityRef, EventMeta, Kind, Refusal},
     exchange::Content,
     file::{File, FileId, FileRef, Media},
@@ -21,7 +21,7 @@ use okno_domain::{
     message::Message,
     rows::Table,
     time::DAY_MS,
-    transfer::{self, Back, Command, LINES_MAX, Purpose, Stands, Transfer},
+    transfer::{self, AuthorityResponse, Command, LINES_MAX, LineStatus, Purpose, Transfer},
 };
 use std::sync::Arc;
 
@@ -49,7 +49,7 @@ fn file(byte: u8, media: Media, pages: u32) -> FileRef {
 impl Desk {
     fn new() -> Self {
         let mut world = World::with_office();
-        world.level = level::PAPERS;
+        world.level = level::DOCUMENTS;
         Self { world, prints: 0 }
     }
 
@@ -65,7 +65,7 @@ impl Desk {
         self.world.case(id, &case::Command::AddDocument { kind, form, sheets: 1, reference, note }).unwrap();
     }
 
-    fn scan(&mut self, id: &str, document: u32, act: Act) {
+    fn scan(&mut self, id: &str, document: u32, act: Action) {
         let change =
             Change { document, revision: None, case_bytes_max: u64::MAX, act, check: Default::default() };
         self.world.case(id, &case::Command::Scan(Box::new(change))).unwrap();
@@ -126,11 +126,11 @@ impl Desk {
     }
 
     fn check_off(&mut self, case: &str, refusal: Option<&str>, ready: bool) -> Result<(), String> {
-        let back = Back { refusal: refusal.map(Into::into), reference: "№ 7".into(), ready };
+        let back = AuthorityResponse { refusal: refusal.map(Into::into), reference: "№ 7".into(), ready };
         self.about(ONE, case, Command::CheckOff { case: case.into(), back })
     }
 
-    fn stands(&mut self, id: &str) -> Vec<Stands> {
+    fn statuses(&mut self, id: &str) -> Vec<LineStatus> {
         self.register(id).lines().iter().map(|line| line.stands).collect()
     }
 
@@ -138,7 +138,7 @@ impl Desk {
         self.world.held::<File>(&FileId([byte; 32]).to_string()).state.head().references
     }
 
-    fn review(&mut self, id: &str, verdict: Verdict) -> Result<(), String> {
+    fn review(&mut self, id: &str, verdict: ReviewResult) -> Result<(), String> {
         reason(self.world.case(id, &case::Command::Review(verdict)))
     }
 }
@@ -156,7 +156,7 @@ fn cases_go_out_on_a_register_and_are_checked_off_against_it() {
     let nameless = Command::HandOver { given_by: "Вымыслова А.".into(), taken_by: " ".into() };
     assert_eq!(desk.give(ONE, nameless), no("FIELD_INVALID"));
     desk.hand_over(ONE).unwrap();
-    assert_eq!(desk.stands(ONE), [Stands::Out; 5]);
+    assert_eq!(desk.statuses(ONE), [LineStatus::Out; 5]);
     desk.print(ONE).unwrap();
     assert_eq!((desk.references(1), desk.references(3)), (0, 0));
     assert_eq!(desk.references(2), 1, "what was signed stays");
@@ -178,8 +178,8 @@ fn cases_go_out_on_a_register_and_are_checked_off_against_it() {
     desk.step(&cases[3], Step::Withdraw { reason: String::new() });
     desk.step(&cases[4], Step::Suspend { reason: "more-papers".into(), term: None });
     assert_eq!(desk.check_off(&cases[4], None, true), no("CASE_STEP_IMPOSSIBLE"));
-    use Stands::{Out, PapersBack, RefusalBack, ResultBack};
-    assert_eq!(desk.stands(ONE), [ResultBack, RefusalBack, ResultBack, Out, Out]);
+    use LineStatus::{Out, PapersBack, RefusalBack, ResultBack};
+    assert_eq!(desk.statuses(ONE), [ResultBack, RefusalBack, ResultBack, Out, Out]);
     let tables =
         |desk: &mut Desk| -> Vec<_> { desk.register(ONE).rows(None).iter().map(|row| row.table).collect() };
     assert_eq!(tables(&mut desk), [Table::TransferByOffice, Table::TransferUnfinished]);
@@ -188,7 +188,7 @@ fn cases_go_out_on_a_register_and_are_checked_off_against_it() {
     assert_eq!(desk.case(&cases[3]).state(), State::Withdrawn);
     desk.step(&cases[4], Step::Resume { note: String::new() });
     desk.check_off(&cases[4], None, false).unwrap();
-    assert_eq!(desk.stands(ONE), [ResultBack, RefusalBack, ResultBack, PapersBack, ResultBack]);
+    assert_eq!(desk.statuses(ONE), [ResultBack, RefusalBack, ResultBack, PapersBack, ResultBack]);
     assert_eq!(desk.register(ONE).state(), transfer::State::Closed);
     assert_eq!(tables(&mut desk), [Table::TransferByOffice]);
 
@@ -218,13 +218,13 @@ fn a_case_is_on_one_register_at_most_and_a_sheet_is_outdated_when_one_leaves() {
     assert_eq!(desk.add(ONE, &moves, ""), no("CASE_ON_TRANSFER"));
     assert!(desk.register(ONE).print().is_some(), "what was declined changes no sheet");
     desk.step(&withdraws, Step::Withdraw { reason: String::new() });
-    assert_eq!(desk.stands(ONE), [Stands::Listed]);
+    assert_eq!(desk.statuses(ONE), [LineStatus::Listed]);
     assert_eq!(desk.hand_over(ONE), no("TRANSFER_NOT_PRINTED"));
     desk.print(ONE).unwrap();
     assert_eq!((desk.references(2), desk.references(3)), (0, 1));
 
     desk.give(TWO, Command::Cancel).unwrap();
-    assert_eq!(desk.stands(TWO), []);
+    assert_eq!(desk.statuses(TWO), []);
     desk.add(ONE, &moves, "").unwrap();
 }
 
@@ -261,7 +261,7 @@ fn a_case_that_leaves_in_the_moment_of_the_hand_over_stays_on_the_sheet_as_astra
             commit(&mut register, heard, &meta);
         }
     });
-    assert_eq!((case.state(), register.lines()[0].stands), (State::Withdrawn, Stands::Astray));
+    assert_eq!((case.state(), register.lines()[0].stands), (State::Withdrawn, LineStatus::Astray));
     assert!(register.is_settled() && register.print().is_some());
     assert_eq!(register.state(), transfer::State::Closed);
 }
@@ -308,13 +308,13 @@ fn the_catalogue_says_what_a_set_must_hold() {
     assert_eq!(declined.details, [("application".to_owned(), "document".to_owned())].into());
     desk.add(ONE, &case, "заявление донесут").unwrap();
     assert_eq!(desk.case(&case).placement().unwrap().reason, "заявление донесут");
-    let mended = desk.accepted(&["passport"]);
-    desk.add(ONE, &mended, "заявление донесут").unwrap();
-    desk.document(&mended, "application", DocumentForm::Original);
+    let completed = desk.accepted(&["passport"]);
+    desk.add(ONE, &completed, "заявление донесут").unwrap();
+    desk.document(&completed, "application", DocumentForm::Original);
     desk.print(ONE).unwrap();
     desk.hand_over(ONE).unwrap();
     assert_eq!(
-        [&case, &mended].map(|id| desk.case(id).excuse(&desk.world.catalogue)),
+        [&case, &completed].map(|id| desk.case(id).incomplete_reason(&desk.world.catalogue)),
         ["заявление донесут", ""]
     );
 
@@ -329,23 +329,34 @@ fn the_catalogue_says_what_a_set_must_hold() {
         desk.case(&case).set(service, way).gaps.into_iter().map(|gap| (gap.kind, gap.lack)).collect()
     };
     let lacks = |kind: &str, lack| (kind.to_owned(), lack);
-    assert_eq!(desk.case(&case).set(service, Way::Paper).documents, [], "the passport stays in the office");
-    assert_eq!(gaps(&desk, Way::Paper), [lacks("application", Lack::Document), lacks("fee", Lack::Document)]);
+    assert_eq!(
+        desk.case(&case).set(service, Medium::Paper).documents,
+        [],
+        "the passport stays in the office"
+    );
+    assert_eq!(
+        gaps(&desk, Medium::Paper),
+        [lacks("application", Missing::Document), lacks("fee", Missing::Document)]
+    );
     desk.document(&case, "application", DocumentForm::Copy);
     desk.document(&case, "fee", DocumentForm::Copy);
-    assert_eq!(gaps(&desk, Way::Paper), [lacks("application", Lack::Original)]);
+    assert_eq!(gaps(&desk, Medium::Paper), [lacks("application", Missing::Original)]);
     desk.document(&case, "application", DocumentForm::Original);
-    assert_eq!(gaps(&desk, Way::Paper), [lacks("application", Lack::Scan)]);
+    assert_eq!(gaps(&desk, Medium::Paper), [lacks("application", Missing::Scan)]);
     let scan = file(1, Media::Tiff, 2);
-    desk.scan(&case, 4, Act::Add(vec![scan.clone()]));
-    assert_eq!(gaps(&desk, Way::Paper), []);
-    assert_eq!(gaps(&desk, Way::Channel), [lacks("fee", Lack::Scan)]);
+    desk.scan(&case, 4, Action::Add(vec![scan.clone()]));
+    assert_eq!(gaps(&desk, Medium::Paper), []);
+    assert_eq!(gaps(&desk, Medium::Channel), [lacks("fee", Missing::Scan)]);
 
     // A file that contains a removed page must not be sent.
-    desk.scan(&case, 4, Act::Arrange { pages: vec![(scan.id, 2, 0)], more: Vec::new(), without: Vec::new() });
-    assert_eq!(gaps(&desk, Way::Paper), [lacks("application", Lack::Scan)]);
-    desk.scan(&case, 4, Act::Composed(file(2, Media::Pdf, 1)));
-    assert_eq!(desk.case(&case).set(service, Way::Paper).files(), [FileId([2; 32])]);
+    desk.scan(
+        &case,
+        4,
+        Action::Arrange { pages: vec![(scan.id, 2, 0)], more: Vec::new(), without: Vec::new() },
+    );
+    assert_eq!(gaps(&desk, Medium::Paper), [lacks("application", Missing::Scan)]);
+    desk.scan(&case, 4, Action::Composed(file(2, Media::Pdf, 1)));
+    assert_eq!(desk.case(&case).set(service, Medium::Paper).files(), [FileId([2; 32])]);
 }
 
 #[test]
@@ -366,7 +377,7 @@ fn unclaimed_results_go_back_and_their_cases_into_the_archive() {
     desk.step(&cases[2], Step::Issue { received_by: "Образцов Пётр".into(), paper_copy: false });
     desk.print(ONE).unwrap();
     desk.hand_over(ONE).unwrap();
-    assert_eq!(desk.stands(ONE), [Stands::Returned; 2]);
+    assert_eq!(desk.statuses(ONE), [LineStatus::Returned; 2]);
     assert_eq!(desk.register(ONE).state(), transfer::State::Closed);
     assert_eq!(cases.map(|case| desk.case(&case).state()), [State::Archived, State::Archived, State::Issued]);
 }
@@ -378,12 +389,12 @@ fn a_set_goes_through_a_channel_and_its_answer_moves_the_case() {
     let title = Text { ru: "Бюро".into(), en: "Bureau".into() };
     let settings = Settings { title: title.clone(), connectors: vec!["one".into()], ..Settings::default() };
     desk.world.channel("bureau", &channel::Command::Configure { settings: Box::new(settings) }).unwrap();
-    let ask = Ask {
+    let ask = GroupSpec {
         code: "set".into(),
         title,
-        requests: vec![AskRequest { channel: "bureau".into(), kind: SET_KIND.into() }],
+        requests: vec![RequestSpec { channel: "bureau".into(), kind: SET_KIND.into() }],
         wait: Wait::All,
-        order: AskOrder::Parallel,
+        order: SendOrder::Parallel,
         blocking: false,
         mandatory: true,
         expires_ms: None,
@@ -394,13 +405,15 @@ fn a_set_goes_through_a_channel_and_its_answer_moves_the_case() {
     desk.world.origin = officer.clone();
     let case = desk.accepted(COMPLETE);
     let scan = file(1, Media::Pdf, 1);
-    desk.scan(&case, 1, Act::Add(vec![scan.clone()]));
-    desk.scan(&case, 1, Act::Sign { signs: scan.id, signature: file(2, Media::Signature, 0) });
+    desk.scan(&case, 1, Action::Add(vec![scan.clone()]));
+    desk.scan(&case, 1, Action::Sign { signs: scan.id, signature: file(2, Media::Signature, 0) });
 
     let dispatch = |desk: &Desk, reason: &str| {
-        let set = desk.case(&case).set(desk.world.catalogue.service("paper").unwrap(), Way::Channel);
+        let set = desk.case(&case).set(desk.world.catalogue.service("paper").unwrap(), Medium::Channel);
         let body =
-            AskBody { subject: "Комплект".into(), key: String::new(), body: Content(b"{}".into()) };
+            RequestBody {
+                subject: "Комплект".into(), key: String::new(), body: Content(b"{}".into())
+            };
         let (code, reason) = ("set".into(), reason.into());
         case::Command::SendSet(Box::new(Dispatch {
             code,
@@ -410,7 +423,7 @@ fn a_set_goes_through_a_channel_and_its_answer_moves_the_case() {
         }))
     };
     let send = |desk: &mut Desk, why: &str| reason(desk.world.case(&case, &dispatch(desk, why)));
-    let answer = |desk: &mut Desk, request: u32, said: Said| {
+    let answer = |desk: &mut Desk, request: u32, said: VerdictKind| {
         desk.world.origin = origin("connector", "one", "");
         let take = Take { messages: 1, bytes: u32::MAX };
         desk.world.channel("bureau", &channel::Command::Exchange { verdicts: Vec::new(), take }).unwrap();
@@ -423,7 +436,8 @@ fn a_set_goes_through_a_channel_and_its_answer_moves_the_case() {
     };
 
     assert_eq!(send(&mut desk, ""), no("SET_INCOMPLETE"));
-    let body = AskBody { subject: "Комплект".into(), key: String::new(), body: Content::default() };
+    let body =
+        RequestBody { subject: "Комплект".into(), key: String::new(), body: Content::default() };
     let past = case::Command::Ask { code: "set".into(), bodies: vec![body] };
     assert_eq!(reason(desk.world.case(&case, &past)), no("FIELD_INVALID"));
     let outdated = dispatch(&desk, "паспорт не сканируют");
@@ -435,11 +449,11 @@ fn a_set_goes_through_a_channel_and_its_answer_moves_the_case() {
     desk.open(ONE, Purpose::Sets);
     assert_eq!(desk.add(ONE, &case, ""), no("ASK_OPEN"));
 
-    answer(&mut desk, 1, Said::Reject { reason: "не та форма".into(), body: None });
-    assert!(matches!(desk.case(&case).sending(), Some((_, AskingState::Failed { .. }))));
+    answer(&mut desk, 1, VerdictKind::Reject { reason: "не та форма".into(), body: None });
+    assert!(matches!(desk.case(&case).sending(), Some((_, GroupState::Failed { .. }))));
     assert_eq!(desk.case(&case).state(), State::Accepted);
     send(&mut desk, "паспорт не сканируют").unwrap();
-    let taken = || Said::Complete { summary: "вх. № 5".into(), body: None };
+    let taken = || VerdictKind::Complete { summary: "вх. № 5".into(), body: None };
     let mut paused = Desk { world: desk.world.clone(), prints: 0 };
     answer(&mut desk, 2, taken());
     assert_eq!(desk.case(&case).state(), State::AtAuthority);
@@ -460,34 +474,36 @@ fn applications_wait_in_the_inbox_for_an_officer() {
     let mut desk = Desk::new();
     let own = desk.draft("tikhaya", &[]);
     let officer = std::mem::replace(&mut desk.world.origin, origin("portal", "epgu", ""));
-    let [mended, refused]: [String; 2] = std::array::from_fn(|_| desk.draft("tikhaya", &["application"]));
-    let ask =
-        |until: &str| Verdict::PapersAsked { what: "паспорт".into(), until: until.parse().unwrap() };
-    let refuse = |reason: &str| Verdict::Refused { reason: reason.into() };
+    let [completed, refused]: [String; 2] = std::array::from_fn(|_| desk.draft("tikhaya", &["application"]));
+    let ask = |until: &str| ReviewResult::PapersAsked {
+        what: "паспорт".into(),
+        until: until.parse().unwrap(),
+    };
+    let refuse = |reason: &str| ReviewResult::Refused { reason: reason.into() };
     assert_eq!(desk.review(&refused, refuse("сам себе")), no("ACCESS_DENIED"));
     let portal = std::mem::replace(&mut desk.world.origin, officer.clone());
-    assert_eq!([&own, &mended].map(|id| desk.case(id).is_in_inbox()), [false, true]);
+    assert_eq!([&own, &completed].map(|id| desk.case(id).is_in_inbox()), [false, true]);
     assert_eq!(desk.review(&own, ask("2026-03-12")), no("APPLICATION_NOT_WAITING"));
     for day in ["2026-03-01", "2062-03-12"] {
-        assert_eq!(desk.review(&mended, ask(day)), no("FIELD_INVALID"), "{day}");
+        assert_eq!(desk.review(&completed, ask(day)), no("FIELD_INVALID"), "{day}");
     }
-    desk.review(&mended, ask("2026-03-12")).unwrap();
-    assert!(desk.case(&mended).is_in_inbox() && !desk.case(&mended).papers_came());
+    desk.review(&completed, ask("2026-03-12")).unwrap();
+    assert!(desk.case(&completed).is_in_inbox() && !desk.case(&completed).documents_arrived());
     desk.world.advance_to(desk.world.now_ms + DAY_MS);
     desk.world.origin = portal.clone();
-    desk.document(&mended, "passport", DocumentForm::Copy);
-    assert!(desk.case(&mended).papers_came());
+    desk.document(&completed, "passport", DocumentForm::Copy);
+    assert!(desk.case(&completed).documents_arrived());
     // After a second request, the portal sends a scan of an existing document.
     desk.world.origin = officer.clone();
-    desk.review(&mended, ask("2026-03-12")).unwrap();
-    assert!(!desk.case(&mended).papers_came());
+    desk.review(&completed, ask("2026-03-12")).unwrap();
+    assert!(!desk.case(&completed).documents_arrived());
     desk.world.advance_to(desk.world.now_ms + DAY_MS);
     desk.world.origin = portal;
-    desk.scan(&mended, 2, Act::Add(vec![file(1, Media::Jpeg, 1)]));
-    assert!(desk.case(&mended).papers_came());
+    desk.scan(&completed, 2, Action::Add(vec![file(1, Media::Jpeg, 1)]));
+    assert!(desk.case(&completed).documents_arrived());
     desk.world.origin = officer;
-    desk.step(&mended, Step::Accept);
-    assert_eq!(desk.review(&mended, refuse("поздно")), no("APPLICATION_NOT_WAITING"));
+    desk.step(&completed, Step::Accept);
+    assert_eq!(desk.review(&completed, refuse("поздно")), no("APPLICATION_NOT_WAITING"));
 
     assert_eq!(desk.review(&refused, refuse(" ")), no("FIELD_INVALID"));
     assert_eq!(desk.world.queues["tikhaya"].state.officer_of(&refused), Some("anna"));

@@ -10,7 +10,7 @@
 
 mod offline;
 
-pub use offline::Apart;
+pub use offline::Partition;
 
 use okno_domain::{
     account::Account,
@@ -119,8 +119,8 @@ impl<E: Entity> Stored<E> {
     }
 
     /// Loads the entity from the parts in these name ranges. Also returns the parts' names.
-    pub fn share(&self, id: &str, stretches: &[(String, String)]) -> (E, Vec<String>) {
-        let within = |name: &String| stretches.iter().any(|(from, to)| from <= name && name < to);
+    pub fn subset(&self, id: &str, ranges: &[(String, String)]) -> (E, Vec<String>) {
+        let within = |name: &String| ranges.iter().any(|(from, to)| from <= name && name < to);
         let parts: Vec<_> = self.parts.iter().filter(|(name, _)| within(name)).collect();
         let names = parts.iter().map(|(name, _)| (*name).clone()).collect();
         let parts = parts.into_iter().map(|(name, bytes)| (name.clone(), decode(bytes))).collect();
@@ -179,7 +179,7 @@ pub struct World {
     /// Every commit with its time, if the test enables this. An entry's index is its position, from 1.
     pub journal: Option<Vec<(i64, EntityRef, Vec<AnyEvent>)>>,
     /// The offline journal, if this world is an office's replica.
-    alone: Option<Vec<okno_domain::office_sync::Entry>>,
+    offline: Option<Vec<okno_domain::office_sync::Entry>>,
 }
 
 impl World {
@@ -214,7 +214,7 @@ impl World {
             log: Vec::new(),
             queue_events: Vec::new(),
             journal: None,
-            alone: None,
+            offline: None,
         }
     }
 
@@ -378,7 +378,7 @@ impl World {
     pub fn is_miscounted(&self, case: &str) -> bool {
         let this = EntityRef { kind: Kind::Case, id: case.into() };
         let timer = |name: &str| self.timers.get(&(this.clone(), name.to_owned())).copied();
-        self.cases[case].state.is_miscounted(&self.catalogue, &self.directory.state, timer)
+        self.cases[case].state.needs_recount(&self.catalogue, &self.directory.state, timer)
     }
 
     pub fn load(&mut self, command: catalogue::Command) -> Result<(), Refusal> {
@@ -394,7 +394,7 @@ impl World {
     /// Returns a stored body after verifying it against its reference.
     pub fn body(&self, body: &BodyRef) -> Option<&[u8]> {
         let bytes = self.bodies.get(&(body.holder.clone(), body.number))?;
-        body.prove(bytes).expect("what was kept is what was sent");
+        body.verify(bytes).expect("what was kept is what was sent");
         Some(bytes)
     }
 
@@ -541,7 +541,7 @@ impl World {
         decision: Decision<E>,
         input: &Input<'_, E>,
     ) -> E::Reply {
-        let decision = self.written_down(entity, decision, input);
+        let decision = self.journaled(entity, decision, input);
         let meta = EventMeta { time_ms: self.now_ms, origin: self.origin.clone() };
         let sets = decision.timers.iter().any(|change| matches!(change, TimerChange::Set { .. }));
         assert!(!sets || !decision.events.is_empty(), "a timer is set without an event");
@@ -573,7 +573,7 @@ impl World {
                 decision.events.iter().cloned().map(E::event_into).collect(),
             ));
         }
-        let kept = self.held::<E>(&entity.id).state.kept(input, &decision.events);
+        let kept = self.held::<E>(&entity.id).state.body_writes(input, &decision.events);
         assert!(kept.is_empty() || !decision.events.is_empty(), "a row is written without an event");
         for kept in kept {
             let key = (entity.clone(), kept.number);

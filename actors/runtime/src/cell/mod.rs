@@ -18,15 +18,15 @@ pub use propose::principal_text;
 
 use crate::{
     call::{self, Cause},
-    codec::{self, What},
+    codec::{self, RecordKind},
     depth::Depths,
-    fatal::End,
+    fatal::FatalError,
     work::{CallWork, Work},
     world::Worlds,
 };
 use bytes::Bytes;
 use okno_domain::{
-    catalogue::IN_TURN_MAX,
+    catalogue::SEQUENTIAL_MAX,
     entity::{Context, EntityRef, Fence, Origin, Principal, Refusal, RefusalClass},
     exchange::DEPTH_MAX,
     level::BASE,
@@ -52,7 +52,7 @@ pub const HOPS_MAX: u16 = 16;
 // An outbound request tries its alternatives in turn, and each one that is refused and replaced costs two
 // messages. A call sends the first; its response may come back through nested requests, at one message per
 // level.
-const _: () = assert!(DEPTH_MAX as usize + 2 + 2 * (IN_TURN_MAX - 2) <= HOPS_MAX as usize);
+const _: () = assert!(DEPTH_MAX as usize + 2 + 2 * (SEQUENTIAL_MAX - 2) <= HOPS_MAX as usize);
 
 /// A unit of work for a cell, with the context that the shard supplies.
 #[derive(Debug, Clone)]
@@ -81,9 +81,9 @@ pub enum CellOutput {
         /// none.
         decided_on: u64,
         /// True if the refusal depends on no state and can be returned immediately.
-        at_once: bool,
+        immediate: bool,
         /// True if the speculative state is invalid and the cell must be rebuilt from storage.
-        spoiled: bool,
+        needs_rebuild: bool,
     },
     /// Nothing was decided, for a temporary cause.
     NotNow(Cause),
@@ -91,7 +91,7 @@ pub enum CellOutput {
     Failed { reason: String },
     /// This node cannot read state that decisions depend on, such as the catalogue or directory, so it must
     /// stop deciding.
-    Blind { end: End },
+    Fatal { end: FatalError },
 }
 
 /// The environment shared by all cells of a node.
@@ -193,7 +193,7 @@ impl<E: Registered> Cell<E> {
 
     fn step(&mut self, input: &CellInput, env: &CellEnv) -> CellOutput {
         #[cfg(feature = "mutants")]
-        carry_over_planted();
+        propagate_mutant();
         if env.worlds.level() < BASE {
             // The leader raises such a cluster's level within a second. Formats older than the first
             // release's are never written.
@@ -202,12 +202,12 @@ impl<E: Registered> Cell<E> {
         let now_ms = input.stamp_ms.max(self.last_ms);
         let world = match env.worlds.current() {
             Ok(world) => world,
-            Err(error) => return CellOutput::Blind { end: End::of("catalogue or directory", &error) },
+            Err(error) => return CellOutput::Fatal { end: FatalError::of("catalogue or directory", &error) },
         };
         match &*input.work {
             Work::Call(call) => {
                 let Some(command) = E::command_of(&call.command) else {
-                    return refused_at_once(kind_mismatch(call));
+                    return refuse_immediately(kind_mismatch(call));
                 };
                 let context = Context {
                     this: &self.this,
@@ -239,19 +239,19 @@ impl<E: Registered> Cell<E> {
             Work::Message(message) => {
                 let origin = Origin { principal: env.node.clone(), workstation: String::new() };
                 let source = crate::work::entity_ref(&message.key.source);
-                let content = codec::decode::<DomainMessage>(What::Message, &message.record);
+                let content = codec::decode::<DomainMessage>(RecordKind::Message, &message.record);
                 let (Some(source), Ok(content)) = (source, content) else {
                     // A newer node may have written it. The courier counts the failures and eventually moves
                     // it to the dead letters.
-                    return refused_at_once(call::refusal(
+                    return refuse_immediately(call::refusal(
                         RefusalClass::FailedPrecondition,
                         "MESSAGE_UNREADABLE",
                         "Сообщение не может быть прочитано этой версией",
                         "The message cannot be read by this version",
                     ));
                 };
-                if let DomainMessage::Told(entry) = &content {
-                    return self.retell((message, &source), entry, &world, now_ms, env);
+                if let DomainMessage::Synced(entry) = &content {
+                    return self.replay((message, &source), entry, &world, now_ms, env);
                 }
                 let context = Context {
                     this: &self.this,
@@ -302,10 +302,10 @@ impl<E: Registered> Cell<E> {
 
 /// Passes the active mutant on to the domain crate, which does not depend on storage.
 #[cfg(feature = "mutants")]
-fn carry_over_planted() {
+fn propagate_mutant() {
     use okno_domain::mutants::{Fault, choose};
     use okno_storage::mutants::{self, Mutant};
-    const OF_THE_DOMAIN: [(Mutant, Fault); 7] = [
+    const DOMAIN_MUTANTS: [(Mutant, Fault); 7] = [
         (Mutant::AcceptOldToken, Fault::AcceptOldToken),
         (Mutant::LoseDeferredTimer, Fault::LoseDeferredTimer),
         (Mutant::CallUnbounded, Fault::CallUnbounded),
@@ -314,7 +314,7 @@ fn carry_over_planted() {
         (Mutant::ReuniteUnsettled, Fault::ReuniteUnsettled),
         (Mutant::HeedGivenUp, Fault::HeedGivenUp),
     ];
-    choose(OF_THE_DOMAIN.iter().find(|(mutant, _)| mutants::is(*mutant)).map(|(_, fault)| *fault));
+    choose(DOMAIN_MUTANTS.iter().find(|(mutant, _)| mutants::is(*mutant)).map(|(_, fault)| *fault));
 }
 
 impl<E: Registered> AnyCell for Cell<E> {
@@ -326,13 +326,14 @@ impl<E: Registered> AnyCell for Cell<E> {
             Ok(output) => output,
             Err(panic) => CellOutput::Failed { reason: format!("panic: {}", panic_text(&*panic)) },
         };
-        self.failed = matches!(output, CellOutput::Failed { .. } | CellOutput::Refused { spoiled: true, .. });
+        self.failed =
+            matches!(output, CellOutput::Failed { .. } | CellOutput::Refused { needs_rebuild: true, .. });
         output
     }
 }
 
-fn refused_at_once(refusal: Refusal) -> CellOutput {
-    CellOutput::Refused { refusal, decided_on: 0, at_once: true, spoiled: false }
+fn refuse_immediately(refusal: Refusal) -> CellOutput {
+    CellOutput::Refused { refusal, decided_on: 0, immediate: true, needs_rebuild: false }
 }
 
 fn kind_mismatch(work: &CallWork) -> Refusal {
@@ -362,7 +363,7 @@ pub fn panic_text(panic: &(dyn Any + Send)) -> String {
 /// redelivery derives the same ids.
 fn message_request_id(message: &Message) -> Uuid {
     let key = &message.key;
-    derived(&[
+    derive_uuid(&[
         b"message",
         key.source.as_str().as_bytes(),
         key.target.as_str().as_bytes(),
@@ -373,7 +374,7 @@ fn message_request_id(message: &Message) -> Uuid {
 }
 
 fn timer_request_id(timer: &TimerKey) -> Uuid {
-    derived(&[
+    derive_uuid(&[
         b"timer",
         timer.entity.as_str().as_bytes(),
         timer.name.as_bytes(),
@@ -382,7 +383,7 @@ fn timer_request_id(timer: &TimerKey) -> Uuid {
     ])
 }
 
-fn derived(parts: &[&[u8]]) -> Uuid {
+fn derive_uuid(parts: &[&[u8]]) -> Uuid {
     let mut hash = Sha256::new();
     for part in parts {
         hash.update((part.len() as u64).to_be_bytes());

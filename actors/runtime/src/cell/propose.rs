@@ -4,7 +4,7 @@
 use super::{Cell, CellEnv, CellOutput, HOPS_MAX};
 use crate::{
     call::{self, Cause},
-    codec::{self, TIMERS_PART, What},
+    codec::{self, RecordKind, TIMERS_PART},
     work::{CallWork, entity_key},
 };
 use bytes::Bytes;
@@ -27,11 +27,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The minimum length of a body that is searched for in the commit's events instead of being written twice. A
 /// reference costs about 8 bytes, and the search is cheap.
-const SHARE_BYTES_MIN: usize = 64;
+const DEDUP_BYTES_MIN: usize = 64;
 /// The length of the body prefix that is searched for, and the number of prefix matches that are compared in
 /// full. The limit stops an event full of zeros from making the search quadratic.
-const SHARE_HEAD_BYTES: usize = 16;
-const SHARE_HEADS_MAX: usize = 64;
+const DEDUP_PREFIX_BYTES: usize = 16;
+const DEDUP_MATCHES_MAX: usize = 64;
 /// The estimated size of a commit without its events. The final check uses the encoded size.
 const FRAME_BYTES: usize = 512;
 
@@ -48,7 +48,7 @@ pub(super) enum Trigger<'a> {
         origin: &'a Origin,
     },
     /// A replayed entry of an office's journal, with its original origin and request.
-    Told {
+    Replay {
         message: &'a Message,
         origin: &'a Origin,
         request: Option<&'a RequestRef>,
@@ -60,14 +60,14 @@ impl Trigger<'_> {
     fn origin(&self) -> &Origin {
         match self {
             Self::Call(call) => &call.origin,
-            Self::Message { origin, .. } | Self::Timer { origin, .. } | Self::Told { origin, .. } => origin,
+            Self::Message { origin, .. } | Self::Timer { origin, .. } | Self::Replay { origin, .. } => origin,
         }
     }
 
     fn request(&self) -> Option<&RequestRef> {
         match self {
             Self::Call(call) => Some(&call.request),
-            Self::Told { request, .. } => *request,
+            Self::Replay { request, .. } => *request,
             Self::Message { .. } | Self::Timer { .. } => None,
         }
     }
@@ -76,7 +76,7 @@ impl Trigger<'_> {
         match self {
             Self::Message { message, .. } => message.hops.saturating_add(1),
             // A replayed entry starts a new message chain, as its original call did.
-            Self::Call(_) | Self::Timer { .. } | Self::Told { .. } => 0,
+            Self::Call(_) | Self::Timer { .. } | Self::Replay { .. } => 0,
         }
     }
 }
@@ -120,7 +120,7 @@ fn frame(
         rows: Vec::new(),
         sent: Vec::new(),
         consumed: match trigger {
-            Trigger::Message { message, .. } | Trigger::Told { message, .. } => vec![message.key.clone()],
+            Trigger::Message { message, .. } | Trigger::Replay { message, .. } => vec![message.key.clone()],
             _ => Vec::new(),
         },
         timers: match trigger {
@@ -154,15 +154,15 @@ impl<E: Registered> Cell<E> {
         let id = CommitId { term: self.term, counter: env.counter.next() };
         let sent = match self.messages(&decision, &trigger, id, level, env) {
             Ok(sent) => sent,
-            Err(Unsent::Refused(refusal)) => {
+            Err(SendError::Refused(refusal)) => {
                 return self.refuse(refusal, &trigger, now_ms, env, commit_refusal);
             }
-            Err(Unsent::NotNow(cause)) => return CellOutput::NotNow(cause),
+            Err(SendError::NotNow(cause)) => return CellOutput::NotNow(cause),
         };
         let mut bytes = FRAME_BYTES;
         let mut events = Vec::with_capacity(decision.events.len());
         for event in &decision.events {
-            let record = match codec::encode_at(What::Event(E::KIND), level, event) {
+            let record = match codec::encode_at(RecordKind::Event(E::KIND), level, event) {
                 Ok(record) => record,
                 Err(why) => {
                     let refusal = call::unwritable(why, level);
@@ -176,7 +176,7 @@ impl<E: Registered> Cell<E> {
             return self.refuse(call::too_large(), &trigger, now_ms, env, commit_refusal);
         }
         let reply = match trigger.request() {
-            Some(_) => match codec::encode_at(What::Reply(E::KIND), level, &decision.reply) {
+            Some(_) => match codec::encode_at(RecordKind::Reply(E::KIND), level, &decision.reply) {
                 Ok(reply) => Some(reply),
                 Err(why) => {
                     let refusal = call::unwritable(why, level);
@@ -188,28 +188,28 @@ impl<E: Registered> Cell<E> {
         let mut commit = frame(&self.key, self.term, id, self.head, now_ms, &trigger, reply.as_ref());
         commit.sent = sent;
 
-        commit.rows = self.kept(&decision, &trigger);
+        commit.rows = self.payload_rows(&decision, &trigger);
 
         // The speculative state changes from here on, so any failure invalidates the cell.
         let fired = match &trigger {
             Trigger::Timer { timer, .. } => Some(*timer),
             _ => None,
         };
-        let timers_moved = self.change_timers(&decision.timers, fired, id, &mut commit.timers);
+        let timers_changed = self.change_timers(&decision.timers, fired, id, &mut commit.timers);
         if !events.is_empty()
-            && !self.fold(&decision, &trigger, (now_ms, level), timers_moved, &events, &mut commit)
+            && !self.fold(&decision, &trigger, (now_ms, level), timers_changed, &events, &mut commit)
         {
-            return self.spoiled();
+            return self.refuse_and_rebuild();
         }
-        let moved = !events.is_empty();
+        let changed = !events.is_empty();
         commit.events = events;
-        if moved {
+        if changed {
             self.head = id;
         }
         self.last_ms = now_ms;
-        match self.seal(&commit, reply, env) {
-            Err(StorageError::TooLarge(_)) => self.spoiled(),
-            sealed => sealed.unwrap_or_else(broken),
+        match self.encode_commit(&commit, reply, env) {
+            Err(StorageError::TooLarge(_)) => self.refuse_and_rebuild(),
+            encoded => encoded.unwrap_or_else(invalid_commit),
         }
     }
 
@@ -225,11 +225,16 @@ impl<E: Registered> Cell<E> {
         commit_refusal: bool,
     ) -> CellOutput {
         // Replay turns a refusal into a task for staff and stores no reply for the request.
-        if !commit_refusal || matches!(trigger, Trigger::Told { .. }) {
-            return CellOutput::Refused { refusal, decided_on: self.seq, at_once: false, spoiled: false };
+        if !commit_refusal || matches!(trigger, Trigger::Replay { .. }) {
+            return CellOutput::Refused {
+                refusal,
+                decided_on: self.seq,
+                immediate: false,
+                needs_rebuild: false,
+            };
         }
         let id = CommitId { term: self.term, counter: env.counter.next() };
-        let reply = codec::encode(What::Refusal, &refusal);
+        let reply = codec::encode(RecordKind::Refusal, &refusal);
         let mut commit = frame(&self.key, self.term, id, self.head, now_ms, trigger, reply.as_ref());
         match trigger {
             // Never respond to a response, or two entities could refuse each other forever.
@@ -238,7 +243,7 @@ impl<E: Registered> Cell<E> {
                     reason: refusal.reason.clone(),
                     of: Box::new((*content).clone()),
                 };
-                let Ok(record) = codec::encode_at(What::Message, env.worlds.level(), &answer) else {
+                let Ok(record) = codec::encode_at(RecordKind::Message, env.worlds.level(), &answer) else {
                     return CellOutput::Failed { reason: "a refusal cannot be encoded".into() };
                 };
                 commit.sent.push(Message {
@@ -254,11 +259,11 @@ impl<E: Registered> Cell<E> {
                 });
             }
             Trigger::Timer { timer, .. } => self.timers.retain(|known| known != *timer),
-            Trigger::Message { .. } | Trigger::Call(_) | Trigger::Told { .. } => {}
+            Trigger::Message { .. } | Trigger::Call(_) | Trigger::Replay { .. } => {}
         }
         self.last_ms = now_ms;
         let reply = trigger.request().and(reply);
-        self.seal(&commit, reply, env).unwrap_or_else(broken)
+        self.encode_commit(&commit, reply, env).unwrap_or_else(invalid_commit)
     }
 
     /// Proposes a commit that deletes the row of a timer that is no longer set.
@@ -274,11 +279,11 @@ impl<E: Registered> Cell<E> {
         let mut commit = frame(&self.key, self.term, id, self.head, now_ms, &trigger, None);
         commit.timers = vec![TimerChange::Clear(timer.clone())];
         self.last_ms = now_ms;
-        self.seal(&commit, None, env).unwrap_or_else(broken)
+        self.encode_commit(&commit, None, env).unwrap_or_else(invalid_commit)
     }
 
     /// Encodes a commit and gives it the next `seq`. Fails if the commit is too large or invalid.
-    fn seal(
+    fn encode_commit(
         &mut self,
         commit: &Commit,
         reply: Option<Record>,
@@ -291,12 +296,12 @@ impl<E: Registered> Cell<E> {
 
     /// Builds the output for a commit that proved too large after the state had changed. The refusal is
     /// valid, but the cell must be rebuilt.
-    fn spoiled(&self) -> CellOutput {
+    fn refuse_and_rebuild(&self) -> CellOutput {
         CellOutput::Refused {
             refusal: call::too_large(),
             decided_on: self.seq,
-            at_once: false,
-            spoiled: true,
+            immediate: false,
+            needs_rebuild: true,
         }
     }
 
@@ -309,12 +314,12 @@ impl<E: Registered> Cell<E> {
         id: CommitId,
         level: u32,
         env: &CellEnv,
-    ) -> Result<Vec<Message>, Unsent> {
+    ) -> Result<Vec<Message>, SendError> {
         let mut sent = Vec::with_capacity(decision.sends.len());
         let mut answered = false;
         for (place, send) in decision.sends.iter().enumerate() {
             let target = entity_key(&send.target).map_err(|_| {
-                Unsent::Refused(call::with_detail(
+                SendError::Refused(call::with_detail(
                     call::refusal(
                         RefusalClass::InvalidArgument,
                         "MESSAGE_TARGET_MALFORMED",
@@ -327,7 +332,7 @@ impl<E: Registered> Cell<E> {
             })?;
             let hops = trigger.hops();
             if hops > HOPS_MAX {
-                return Err(Unsent::Refused(call::refusal(
+                return Err(SendError::Refused(call::refusal(
                     RefusalClass::FailedPrecondition,
                     "MESSAGE_HOPS_EXCEEDED",
                     "Слишком длинная цепочка сообщений",
@@ -344,7 +349,7 @@ impl<E: Registered> Cell<E> {
                     answered = true;
                     Some(message.key.clone())
                 }
-                Trigger::Told { message, .. } if matches!(send.message, DomainMessage::Retold(_)) => {
+                Trigger::Replay { message, .. } if matches!(send.message, DomainMessage::Replayed(_)) => {
                     Some(message.key.clone())
                 }
                 _ => None,
@@ -353,14 +358,14 @@ impl<E: Registered> Cell<E> {
             // requests it holds.
             let needs_room = answers.is_none() && send.message.role() == MessageRole::Request;
             if needs_room && !env.depths.has_room(&self.key, &target) {
-                if send.message.can_be_left_out() {
+                if send.message.is_droppable() {
                     continue;
                 }
-                return Err(Unsent::NotNow(Cause::TargetBacklog));
+                return Err(SendError::NotNow(Cause::TargetBacklog));
             }
-            let record = codec::encode_at(What::Message, level, &send.message)
-                .map_err(|why| Unsent::Refused(call::unwritable(why, level)))?;
-            let place = u16::try_from(place).map_err(|_| Unsent::Refused(call::too_large()))?;
+            let record = codec::encode_at(RecordKind::Message, level, &send.message)
+                .map_err(|why| SendError::Refused(call::unwritable(why, level)))?;
+            let place = u16::try_from(place).map_err(|_| SendError::Refused(call::too_large()))?;
             let key = MessageKey { target, source: self.key.clone(), commit: id, place };
             sent.push(Message { key, hops, answers, record });
         }
@@ -368,7 +373,7 @@ impl<E: Registered> Cell<E> {
     }
 
     /// Builds the row changes for the payloads that a decision stores or deletes.
-    fn kept(&self, decision: &Decision<E>, trigger: &Trigger<'_>) -> Vec<RowChange> {
+    fn payload_rows(&self, decision: &Decision<E>, trigger: &Trigger<'_>) -> Vec<RowChange> {
         let input = match trigger {
             Trigger::Call(call) => match E::command_of(&call.command) {
                 Some(command) => Input::Command(command),
@@ -377,16 +382,17 @@ impl<E: Registered> Cell<E> {
             },
             Trigger::Message { content, .. } => Input::Message(content),
             Trigger::Timer { .. } => Input::Timer,
-            Trigger::Told { command, .. } => {
+            Trigger::Replay { command, .. } => {
                 command.and_then(E::command_of).map_or(Input::Timer, Input::Command)
             }
         };
-        let kept = self.state.kept(&input, &decision.events);
-        let tag = What::Body.tag();
-        kept.into_iter()
-            .map(|kept| {
-                let Row { table, key } = rows::body(kept.number);
-                let body = kept.body.map(|body| Body::Inline(codec::keep(body)));
+        let payload_rows = self.state.body_writes(&input, &decision.events);
+        let tag = RecordKind::Body.tag();
+        payload_rows
+            .into_iter()
+            .map(|payload_rows| {
+                let Row { table, key } = rows::body(payload_rows.number);
+                let body = payload_rows.body.map(|body| Body::Inline(codec::encode_payload(body)));
                 let value = body.map(|body| Some(Value { tag, body }));
                 RowChange { table: table.number(), key: Bytes::from(key), value }
             })
@@ -406,7 +412,7 @@ impl<E: Registered> Cell<E> {
         if let Some(fired) = fired {
             self.timers.retain(|known| known != fired);
         }
-        let mut moved = self.timers.len() != before;
+        let mut changed = self.timers.len() != before;
         // The last change of each name wins, because a commit may set a name only once.
         let mut last: BTreeMap<&str, Option<i64>> = BTreeMap::new();
         for change in changes {
@@ -418,18 +424,18 @@ impl<E: Registered> Cell<E> {
         for (name, due) in last {
             if let Some(at) = self.timers.iter().position(|known| known.name == name) {
                 out.push(TimerChange::Clear(self.timers.swap_remove(at)));
-                moved = true;
+                changed = true;
             }
             if let Some(due_ms) = due {
                 let key =
                     TimerKey { due_ms, entity: self.key.clone(), name: name.to_owned(), generation: id };
                 out.push(TimerChange::Set(key.clone()));
                 self.timers.push(key);
-                moved = true;
+                changed = true;
             }
         }
         self.timers.sort_by(|a, b| a.name.cmp(&b.name));
-        moved
+        changed
     }
 
     /// Evolves the state and fills in the commit's root, parts and rows. Returns false if something cannot be
@@ -439,7 +445,7 @@ impl<E: Registered> Cell<E> {
         decision: &Decision<E>,
         trigger: &Trigger<'_>,
         (now_ms, level): (i64, u32),
-        timers_moved: bool,
+        timers_changed: bool,
         events: &[Record],
         commit: &mut Commit,
     ) -> bool {
@@ -453,13 +459,15 @@ impl<E: Registered> Cell<E> {
         let after = self.rows(&touched);
 
         // Data that needs a higher feature level was already refused with the event that introduces it.
-        let stored = |record: Record| Value { tag: record.tag, body: share(record.body, events) };
-        let Ok(root) = codec::encode_at(What::Root(E::KIND), level, &self.state.root()) else { return false };
+        let stored = |record: Record| Value { tag: record.tag, body: dedup_body(record.body, events) };
+        let Ok(root) = codec::encode_at(RecordKind::Root(E::KIND), level, &self.state.root()) else {
+            return false;
+        };
         commit.root = Some(stored(root));
         for (part, existed) in touched.into_iter().zip(existed) {
             let value = match self.state.part(&part) {
                 Some(content) => {
-                    let Ok(part) = codec::encode_at(What::Part(E::KIND), level, &content) else {
+                    let Ok(part) = codec::encode_at(RecordKind::Part(E::KIND), level, &content) else {
                         return false;
                     };
                     Some(stored(part))
@@ -469,7 +477,7 @@ impl<E: Registered> Cell<E> {
             };
             commit.parts.push(PartChange { part: Bytes::from(part.into_bytes()), value });
         }
-        if timers_moved {
+        if timers_changed {
             let value = if self.timers.is_empty() {
                 None
             } else {
@@ -510,24 +518,24 @@ fn level_needed<E: Registered>(decision: &Decision<E>, level: u32) -> Option<Ref
     let events = decision.events.iter().map(E::level);
     let sends = decision.sends.iter().map(|send| send.message.level());
     let needed = events.chain(sends).max().unwrap_or(okno_domain::level::BASE);
-    (!okno_domain::level::allows(level, needed)).then(|| okno_domain::level::low(level, needed))
+    (!okno_domain::level::allows(level, needed)).then(|| okno_domain::level::too_low(level, needed))
 }
 
 /// The reason why a decision's messages could not be built.
-enum Unsent {
+enum SendError {
     Refused(Refusal),
     NotNow(Cause),
 }
 
 /// Deduplicates a body within a commit: returns a reference into an event that already contains it, or else
 /// the body inline.
-fn share(body: Bytes, events: &[Record]) -> Body {
-    if body.len() >= SHARE_BYTES_MIN {
+fn dedup_body(body: Bytes, events: &[Record]) -> Body {
+    if body.len() >= DEDUP_BYTES_MIN {
         // Search only for the prefix and compare the rest. Building a searcher for the whole body would cost
         // more than running it.
-        let head = memmem::Finder::new(&body[..SHARE_HEAD_BYTES]);
+        let head = memmem::Finder::new(&body[..DEDUP_PREFIX_BYTES]);
         for (place, event) in events.iter().enumerate() {
-            for start in head.find_iter(&event.body).take(SHARE_HEADS_MAX) {
+            for start in head.find_iter(&event.body).take(DEDUP_MATCHES_MAX) {
                 if event.body[start..].starts_with(&body) {
                     // The casts cannot overflow: a commit has at most 65,535 events and 256 KiB.
                     return Body::OfEvent {
@@ -544,6 +552,6 @@ fn share(body: Bytes, events: &[Record]) -> Body {
 
 /// Reports an invalid commit, such as one with an overlong part name or an unnamed timer. It indicates a bug
 /// in the domain.
-fn broken(error: StorageError) -> CellOutput {
+fn invalid_commit(error: StorageError) -> CellOutput {
     CellOutput::Failed { reason: format!("not a commit: {error}") }
 }

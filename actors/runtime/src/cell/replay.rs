@@ -7,14 +7,14 @@
 use super::{Cell, CellEnv, CellOutput, message_request_id, principal_text, propose::Trigger};
 use crate::{
     attempts,
-    fatal::End,
+    fatal::FatalError,
     shard::{REQUEST_AHEAD_MS, REQUEST_WINDOW_MS, request_time_ms},
     world::World,
 };
 use okno_domain::{
     entity::{Context, Decision, EntityRef, Fence, Kind, Origin, Send},
     message::Message as DomainMessage,
-    office_sync::{Doubt, Entry, Finding, Retelling, Told, Why},
+    office_sync::{Conflict, ConflictKind, Entry, Replay, SyncedEntry, Warning},
     refusal::{ACCESS_DENIED, CASE_NUMBER_TAKEN, refuse},
     registry::Registered,
     rows,
@@ -27,14 +27,14 @@ use okno_storage::{
 use std::sync::Arc;
 
 /// The kinds of principal that can issue commands on an office server.
-const IN_AN_OFFICE: [&str; 6] = ["operator", "workstation", "kiosk", "board", "web", "node"];
+const OFFICE_PRINCIPALS: [&str; 6] = ["operator", "workstation", "kiosk", "board", "web", "node"];
 /// The number of an entity's commits searched for a request whose record has expired. A request that reached
 /// the cluster just as the link failed is among the first commits after the office's replica position.
 const SEARCHED_MAX: usize = 256;
 
 /// The result of looking up a journal entry's request in the cluster's request records.
 #[derive(Default)]
-struct Known {
+struct RequestLookup {
     repeated: bool,
     /// The request to record, if it is new. One that is already too old is removed by the next purge but
     /// stays in the journal.
@@ -42,7 +42,7 @@ struct Known {
 }
 
 impl<E: Registered> Cell<E> {
-    pub(super) fn retell(
+    pub(super) fn replay(
         &mut self,
         (message, source): (&Message, &EntityRef),
         entry: &Arc<Entry>,
@@ -50,17 +50,20 @@ impl<E: Registered> Cell<E> {
         now_ms: i64,
         env: &CellEnv,
     ) -> CellOutput {
-        let refusal = if source.kind == Kind::Outpost && is_plain(entry) {
-            let known = self
-                .known(entry, now_ms, env)
-                .and_then(|known| Ok((known, self.number_is_taken(entry, env)?)));
-            let known = match known {
-                Ok((known, false)) => known,
+        let refusal = if source.kind == Kind::Outpost && is_well_formed(entry) {
+            let lookup = self
+                .lookup(entry, now_ms, env)
+                .and_then(|lookup| Ok((lookup, self.number_is_taken(entry, env)?)));
+            let lookup = match lookup {
+                Ok((lookup, false)) => lookup,
                 Ok((_, true)) => {
-                    let doubt = Doubt { why: Why::NameTwice, ..Doubt::refused(refuse(CASE_NUMBER_TAKEN)) };
-                    return self.give_back((message, source), entry, doubt, now_ms, env);
+                    let warning = Warning {
+                        why: ConflictKind::NameTwice,
+                        ..Warning::refused(refuse(CASE_NUMBER_TAKEN))
+                    };
+                    return self.reject_entry((message, source), entry, warning, now_ms, env);
                 }
-                Err(error) => return CellOutput::Blind { end: End::of("request memory", &error) },
+                Err(error) => return CellOutput::Fatal { end: FatalError::of("request memory", &error) },
             };
             let context = Context {
                 this: &self.this,
@@ -75,11 +78,11 @@ impl<E: Registered> Cell<E> {
                 level: env.worlds.level(),
                 fence: Fence { generation: (env.generation)(), term: self.term },
             };
-            let repeated = known.repeated && !mutants::is(Mutant::IgnoreRepeated);
-            let told = Told { office: &source.id, entry, repeated, now_ms };
-            match self.state.retell(&told, &context) {
-                Ok(retelling) => match self.take_over((message, source), entry, retelling, known, env) {
-                    CellOutput::Refused { refusal, spoiled: false, .. } => refusal,
+            let repeated = lookup.repeated && !mutants::is(Mutant::IgnoreRepeated);
+            let synced = SyncedEntry { office: &source.id, entry, repeated, now_ms };
+            match self.state.replay(&synced, &context) {
+                Ok(replayed) => match self.accept_entry((message, source), entry, replayed, lookup, env) {
+                    CellOutput::Refused { refusal, needs_rebuild: false, .. } => refusal,
                     output => return output,
                 },
                 Err(refusal) => refusal,
@@ -87,44 +90,44 @@ impl<E: Registered> Cell<E> {
         } else {
             refuse(ACCESS_DENIED)
         };
-        self.give_back((message, source), entry, Doubt::refused(refusal), now_ms, env)
+        self.reject_entry((message, source), entry, Warning::refused(refusal), now_ms, env)
     }
 
-    fn take_over(
+    fn accept_entry(
         &mut self,
         (message, source): (&Message, &EntityRef),
         entry: &Arc<Entry>,
-        Retelling { mut decision, command, doubt }: Retelling<E>,
-        known: Known,
+        Replay { mut decision, command, warning }: Replay<E>,
+        lookup: RequestLookup,
         env: &CellEnv,
     ) -> CellOutput {
-        let stands = doubt.as_ref().is_none_or(|doubt| doubt.stands);
-        let kept = || if stands { entry.without_bodies() } else { Arc::clone(entry) };
-        decision.sends.push(answer(source, doubt.map(|doubt| Finding { entry: kept(), doubt })));
+        let applies = warning.as_ref().is_none_or(|warning| warning.stands);
+        let returned = || if applies { entry.without_bodies() } else { Arc::clone(entry) };
+        decision.sends.push(answer(source, warning.map(|warning| Conflict { entry: returned(), warning })));
         let command = command.map(E::command_into);
-        let request = known.new.as_ref().filter(|_| stands);
-        let trigger = Trigger::Told { message, origin: &entry.origin, request, command: command.as_ref() };
+        let request = lookup.new.as_ref().filter(|_| applies);
+        let trigger = Trigger::Replay { message, origin: &entry.origin, request, command: command.as_ref() };
         let last_ms = self.last_ms;
         let output = self.propose(decision, trigger, entry.at_ms, env, true);
         self.last_ms = last_ms.max(self.last_ms);
         output
     }
 
-    fn give_back(
+    fn reject_entry(
         &mut self,
         (message, source): (&Message, &EntityRef),
         entry: &Arc<Entry>,
-        doubt: Doubt,
+        warning: Warning,
         now_ms: i64,
         env: &CellEnv,
     ) -> CellOutput {
-        let finding = Finding { entry: Arc::clone(entry), doubt };
-        let sends = vec![answer(source, Some(finding))];
+        let conflict = Conflict { entry: Arc::clone(entry), warning };
+        let sends = vec![answer(source, Some(conflict))];
         let decision = Decision { events: Vec::new(), reply: E::no_reply(), sends, timers: Vec::new() };
         let origin = Origin { principal: env.node.clone(), workstation: String::new() };
         self.propose(
             decision,
-            Trigger::Told { message, origin: &origin, request: None, command: None },
+            Trigger::Replay { message, origin: &origin, request: None, command: None },
             now_ms,
             env,
             true,
@@ -140,36 +143,36 @@ impl<E: Registered> Cell<E> {
         Ok(found.iter().any(|(key, case)| *key == row.key && *case != self.key))
     }
 
-    fn known(&self, entry: &Entry, now_ms: i64, env: &CellEnv) -> Result<Known, StorageError> {
+    fn lookup(&self, entry: &Entry, now_ms: i64, env: &CellEnv) -> Result<RequestLookup, StorageError> {
         let (Some(request), Some(reader)) = (&entry.request, env.worlds.reader()) else {
-            return Ok(Known::default());
+            return Ok(RequestLookup::default());
         };
-        let Some(made_ms) = request_time_ms(request.id) else { return Ok(Known::default()) };
+        let Some(made_ms) = request_time_ms(request.id) else { return Ok(RequestLookup::default()) };
         let key = RequestKey { id: request.id, principal: principal_text(&entry.origin) };
-        if let Some(known) = reader.request(&key)? {
-            let repeated = known.hash == request.hash && attempts::refusal_in(&known.reply).is_none();
-            return Ok(Known { repeated, new: None });
+        if let Some(lookup) = reader.request(&key)? {
+            let repeated = lookup.hash == request.hash && attempts::refusal_in(&lookup.reply).is_none();
+            return Ok(RequestLookup { repeated, new: None });
         }
         if let Some(after) = request.perhaps_after.filter(|_| made_ms < now_ms - REQUEST_WINDOW_MS) {
             let since = reader.view().history(&self.key, after, SEARCHED_MAX)?;
             if since.iter().any(|row| row.request == Some(key.id) && row.principal == key.principal) {
-                return Ok(Known { repeated: true, new: None });
+                return Ok(RequestLookup { repeated: true, new: None });
             }
         }
         let new = (made_ms <= now_ms + REQUEST_AHEAD_MS).then_some(RequestRef { key, hash: request.hash });
-        Ok(Known { repeated: false, new })
+        Ok(RequestLookup { repeated: false, new })
     }
 }
 
-fn answer(source: &EntityRef, finding: Option<Finding>) -> Send {
-    Send { target: source.clone(), message: DomainMessage::Retold(finding.map(Arc::new)) }
+fn answer(source: &EntityRef, conflict: Option<Conflict>) -> Send {
+    Send { target: source.clone(), message: DomainMessage::Replayed(conflict.map(Arc::new)) }
 }
 
 /// Returns true if the entry's names fit in a commit and its principal is of a kind that works in an office.
-fn is_plain(entry: &Entry) -> bool {
+fn is_well_formed(entry: &Entry) -> bool {
     let origin = &entry.origin;
     let timer = |name: &String| (1..=TIMER_NAME_BYTES_MAX).contains(&name.len()) && !name.contains('\0');
-    IN_AN_OFFICE.contains(&origin.principal.kind.as_str())
+    OFFICE_PRINCIPALS.contains(&origin.principal.kind.as_str())
         && principal_text(origin).len().max(origin.workstation.len()) <= PRINCIPAL_BYTES_MAX
         && entry.timers.iter().all(|(name, _)| timer(name))
 }

@@ -8,7 +8,7 @@
 //! - An expired lease is reported repeatedly until a commit ends it, so a lost `Lapse` command cannot block a
 //!   message forever.
 
-use super::wire::{Ask, Delivered, LeaderAnswer};
+use super::wire::{DeliveryRef, LeaderRequest, LeaderResponse};
 use okno_domain::{
     channel::{Channel, Event, ITEMS_MAX, Lapse, Lapsed, MessageState, Move, Outgoing, Settings, Token},
     refusal::{DELIVERY_LOST, LEASE_FOREIGN, MESSAGE_UNKNOWN},
@@ -16,7 +16,7 @@ use okno_domain::{
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The delay before an expired lease is reported again if its `Lapse` command has not been applied.
-const LAPSE_AGAIN_MS: u64 = 5_000;
+const LAPSE_RETRY_MS: u64 = 5_000;
 
 /// The known progress of a delivery.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -41,7 +41,7 @@ struct Lease {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-struct Watched {
+struct ChannelLeases {
     ack_ms: u64,
     work_ms: u64,
     /// The log index up to which the channel's commits have been processed.
@@ -56,7 +56,7 @@ pub type Reason = &'static str;
 /// The acknowledgement and work deadlines of all dispatched messages, tracked by the leader for one term.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Leases {
-    channels: BTreeMap<String, Watched>,
+    channels: BTreeMap<String, ChannelLeases>,
 }
 
 impl Leases {
@@ -64,44 +64,44 @@ impl Leases {
     /// because their leases lived in the previous leader's memory. Deliveries from this term were made before
     /// tracking began, so they cannot have been acknowledged.
     pub fn begin(&mut self, code: &str, channel: &Channel, through: u64, term: u64, now_ms: u64) {
-        let found = |token: Token| if token.term == term { Phase::Delivered } else { Phase::Working };
-        self.take_in(code, channel, through, found, now_ms);
+        let initial = |token: Token| if token.term == term { Phase::Delivered } else { Phase::Working };
+        self.load_with(code, channel, through, initial, now_ms);
     }
 
     /// Loads a channel's current state: when it is new, after missed commits, or after the task was
-    /// restarted. A known delivery keeps its lease; any other gets a full lease in phase `found`.
-    pub fn take_up(&mut self, code: &str, channel: &Channel, through: u64, found: Phase, now_ms: u64) {
-        self.take_in(code, channel, through, |_| found, now_ms);
+    /// restarted. A known delivery keeps its lease; any other gets a full lease in phase `initial`.
+    pub fn reload(&mut self, code: &str, channel: &Channel, through: u64, initial: Phase, now_ms: u64) {
+        self.load_with(code, channel, through, |_| initial, now_ms);
     }
 
-    fn take_in(
+    fn load_with(
         &mut self,
         code: &str,
         channel: &Channel,
         through: u64,
-        found: impl Fn(Token) -> Phase,
+        initial: impl Fn(Token) -> Phase,
         now_ms: u64,
     ) {
         let mut before = self.channels.remove(code).unwrap_or_default();
-        let mut watched = Watched { through, ..Watched::default() };
-        watched.settle(channel.settings());
+        let mut tracked = ChannelLeases { through, ..ChannelLeases::default() };
+        tracked.configure(channel.settings());
         for message in channel.messages() {
             let MessageState::Out { token, .. } = &message.state else { continue };
             let known = before.leases.remove(&message.id).filter(|lease| lease.token == *token);
             match known {
                 Some(lease) => {
-                    watched.leases.insert(message.id.clone(), lease);
+                    tracked.leases.insert(message.id.clone(), lease);
                 }
-                None => watched.grant(message, found(*token), now_ms),
+                None => tracked.grant(message, initial(*token), now_ms),
             }
         }
-        self.channels.insert(code.to_owned(), watched);
+        self.channels.insert(code.to_owned(), tracked);
     }
 
     /// Returns the log index up to which a channel's commits have been processed, or `None` for an unknown
     /// channel.
     pub fn through(&self, code: &str) -> Option<u64> {
-        self.channels.get(code).map(|watched| watched.through)
+        self.channels.get(code).map(|tracked| tracked.through)
     }
 
     /// Returns the codes of the tracked channels.
@@ -110,21 +110,21 @@ impl Leases {
     }
 
     /// Updates the leases with the events of one commit of a tracked channel.
-    pub fn moved(&mut self, code: &str, index: u64, events: &[Event], now_ms: u64) {
-        let Some(watched) = self.channels.get_mut(code).filter(|watched| watched.through < index) else {
+    pub fn on_commit(&mut self, code: &str, index: u64, events: &[Event], now_ms: u64) {
+        let Some(tracked) = self.channels.get_mut(code).filter(|tracked| tracked.through < index) else {
             return;
         };
-        watched.through = index;
+        tracked.through = index;
         for event in events {
             match event {
-                Event::Moved { message, why } => watched.put(message, *why, now_ms),
+                Event::Moved { message, why } => tracked.put(message, *why, now_ms),
                 Event::Redriven { message, .. } => {
-                    watched.leases.remove(&message.id);
+                    tracked.leases.remove(&message.id);
                 }
                 Event::Ended(ended) => {
-                    watched.leases.remove(&ended.id);
+                    tracked.leases.remove(&ended.id);
                 }
-                Event::Configured { settings, .. } => watched.settle(Some(settings)),
+                Event::Configured { settings, .. } => tracked.configure(Some(settings)),
                 Event::LetterMoved { .. }
                 | Event::LettersForgotten { .. }
                 | Event::BodiesForgotten { .. }
@@ -145,9 +145,9 @@ impl Leases {
         (id, token): (&str, Token),
         now_ms: u64,
     ) -> Result<(), Reason> {
-        let watched = self.channels.get_mut(code).ok_or(MESSAGE_UNKNOWN.code)?;
-        let until_ms = now_ms + watched.work_ms;
-        let lease = watched.held(connector, id, token)?;
+        let tracked = self.channels.get_mut(code).ok_or(MESSAGE_UNKNOWN.code)?;
+        let until_ms = now_ms + tracked.work_ms;
+        let lease = tracked.held(connector, id, token)?;
         // A process believed to have lost the delivery may learn of it by retrying its last call.
         if lease.phase == Phase::Delivered || lease.gone {
             lease.phase = Phase::Working;
@@ -160,36 +160,36 @@ impl Leases {
     /// Checks that the connector holds this delivery, and returns the message's sequence number in the
     /// channel.
     pub fn holds(&mut self, code: &str, connector: &str, (id, token): (&str, Token)) -> Result<u64, Reason> {
-        let watched = self.channels.get_mut(code).ok_or(MESSAGE_UNKNOWN.code)?;
-        watched.held(connector, id, token).map(|lease| lease.sequence)
+        let tracked = self.channels.get_mut(code).ok_or(MESSAGE_UNKNOWN.code)?;
+        tracked.held(connector, id, token).map(|lease| lease.sequence)
     }
 
     /// Serves a node's request about deliveries. Requests about attached connectors are not handled here and
     /// yield `NotLeading`.
-    pub fn answer(&mut self, ask: &Ask, now_ms: u64) -> LeaderAnswer {
-        match ask {
-            Ask::Acknowledge { channel, connector, deliveries } => {
-                let heard = deliveries.iter().map(|Delivered { id, token }| {
-                    let heard = self.acknowledge(channel, connector, (id, *token), now_ms);
-                    heard.err().unwrap_or_default().to_owned()
+    pub fn respond(&mut self, request: &LeaderRequest, now_ms: u64) -> LeaderResponse {
+        match request {
+            LeaderRequest::Acknowledge { channel, connector, deliveries } => {
+                let results = deliveries.iter().map(|DeliveryRef { id, token }| {
+                    let results = self.acknowledge(channel, connector, (id, *token), now_ms);
+                    results.err().unwrap_or_default().to_owned()
                 });
-                LeaderAnswer::Acknowledged(heard.collect())
+                LeaderResponse::Acknowledged(results.collect())
             }
-            Ask::Lost { channel, connector, deliveries, gone } => {
-                for Delivered { id, token } in deliveries {
+            LeaderRequest::Lost { channel, connector, deliveries, gone } => {
+                for DeliveryRef { id, token } in deliveries {
                     self.lost(channel, connector, (id, *token), *gone, now_ms);
                 }
-                LeaderAnswer::Done
+                LeaderResponse::Done
             }
-            Ask::Resumed { channel, connector, instance, holds } => {
+            LeaderRequest::Resumed { channel, connector, instance, holds } => {
                 let holds: Vec<_> = holds.iter().map(|held| (held.id.as_str(), held.token)).collect();
                 self.resumed(channel, (connector, instance), &holds, now_ms);
-                LeaderAnswer::Done
+                LeaderResponse::Done
             }
-            Ask::Holds { channel, connector, delivery: Delivered { id, token } } => {
-                LeaderAnswer::Holds(self.holds(channel, connector, (id, *token)).map_err(str::to_owned))
+            LeaderRequest::Holds { channel, connector, delivery: DeliveryRef { id, token } } => {
+                LeaderResponse::Holds(self.holds(channel, connector, (id, *token)).map_err(str::to_owned))
             }
-            Ask::Present { .. } | Ask::Attached { .. } => LeaderAnswer::NotLeading,
+            LeaderRequest::Present { .. } | LeaderRequest::Attached { .. } => LeaderResponse::NotLeading,
         }
     }
 
@@ -197,8 +197,8 @@ impl Leases {
     /// have arrived and expires now. An acknowledged one keeps its lease unless the connector detached
     /// deliberately (`gone`).
     pub fn lost(&mut self, code: &str, connector: &str, (id, token): (&str, Token), gone: bool, now_ms: u64) {
-        let Some(watched) = self.channels.get_mut(code) else { return };
-        let Ok(lease) = watched.held(connector, id, token) else { return };
+        let Some(tracked) = self.channels.get_mut(code) else { return };
+        let Ok(lease) = tracked.held(connector, id, token) else { return };
         if gone || lease.phase == Phase::Delivered {
             lease.gone |= gone;
             lease.until_ms = lease.until_ms.min(now_ms);
@@ -215,8 +215,8 @@ impl Leases {
         holds: &[(&str, Token)],
         now_ms: u64,
     ) {
-        let Some(watched) = self.channels.get_mut(code) else { return };
-        for (id, lease) in &mut watched.leases {
+        let Some(tracked) = self.channels.get_mut(code) else { return };
+        for (id, lease) in &mut tracked.leases {
             let own = lease.connector == connector && lease.instance == instance;
             if own && !holds.contains(&(id.as_str(), lease.token)) {
                 lease.gone = true;
@@ -228,13 +228,13 @@ impl Leases {
     /// Returns the expired leases by channel, at most one command's worth each. Channels in `busy` are
     /// skipped.
     pub fn due(&mut self, now_ms: u64, busy: &BTreeSet<String>) -> Vec<(String, Vec<Lapsed>)> {
-        let mut found = Vec::new();
-        for (code, watched) in self.channels.iter_mut().filter(|(code, _)| !busy.contains(*code)) {
-            let due = watched.leases.iter_mut().filter(|(_, lease)| lease.until_ms <= now_ms);
+        let mut initial = Vec::new();
+        for (code, tracked) in self.channels.iter_mut().filter(|(code, _)| !busy.contains(*code)) {
+            let due = tracked.leases.iter_mut().filter(|(_, lease)| lease.until_ms <= now_ms);
             let lapsed: Vec<Lapsed> = due
                 .take(ITEMS_MAX)
                 .map(|(id, lease)| {
-                    lease.until_ms = now_ms + LAPSE_AGAIN_MS;
+                    lease.until_ms = now_ms + LAPSE_RETRY_MS;
                     let why = match lease.phase {
                         Phase::Delivered => Lapse::Unheard,
                         Phase::Working if lease.gone => Lapse::Gone,
@@ -244,22 +244,22 @@ impl Leases {
                 })
                 .collect();
             if !lapsed.is_empty() {
-                found.push((code.clone(), lapsed));
+                initial.push((code.clone(), lapsed));
             }
         }
-        found
+        initial
     }
 
     /// Returns the numbers of a channel's unacknowledged and acknowledged deliveries.
     pub fn count(&self, code: &str) -> (usize, usize) {
-        let Some(watched) = self.channels.get(code) else { return (0, 0) };
-        let working = watched.leases.values().filter(|lease| lease.phase == Phase::Working).count();
-        (watched.leases.len() - working, working)
+        let Some(tracked) = self.channels.get(code) else { return (0, 0) };
+        let working = tracked.leases.values().filter(|lease| lease.phase == Phase::Working).count();
+        (tracked.leases.len() - working, working)
     }
 }
 
-impl Watched {
-    fn settle(&mut self, settings: Option<&Settings>) {
+impl ChannelLeases {
+    fn configure(&mut self, settings: Option<&Settings>) {
         if let Some(settings) = settings {
             self.ack_ms = settings.ack_ms.into();
             self.work_ms = settings.work_ms.into();
@@ -366,7 +366,7 @@ mod tests {
         )
     }
 
-    fn moved(message: Arc<Outgoing>, why: Move) -> Event {
+    fn on_commit(message: Arc<Outgoing>, why: Move) -> Event {
         Event::Moved { message, why }
     }
 
@@ -378,9 +378,9 @@ mod tests {
         Channel::load("egrn", Root::default(), parts)
     }
 
-    fn leases(messages: &[Arc<Outgoing>], found: Phase) -> Leases {
+    fn leases(messages: &[Arc<Outgoing>], initial: Phase) -> Leases {
         let mut leases = Leases::default();
-        leases.take_up("egrn", &channel(messages), 7, found, 0);
+        leases.reload("egrn", &channel(messages), 7, initial, 0);
         leases
     }
 
@@ -392,20 +392,20 @@ mod tests {
     #[test]
     fn what_nobody_acknowledges_lapses_and_what_was_acknowledged_has_its_work_time() {
         let mut leases = leases(&[], Phase::Working);
-        let handed = [moved(out(1, 1), Move::HandedOut), moved(out(2, 2), Move::HandedOut)];
-        leases.moved("egrn", 8, &handed, 0);
-        leases.moved("egrn", 8, &handed, 500);
+        let handed = [on_commit(out(1, 1), Move::HandedOut), on_commit(out(2, 2), Move::HandedOut)];
+        leases.on_commit("egrn", 8, &handed, 0);
+        leases.on_commit("egrn", 8, &handed, 500);
         assert_eq!(leases.acknowledge("egrn", "one", ("m2", token(2)), 900), Ok(()));
         assert_eq!(leases.count("egrn"), (1, 1));
         assert!(due(&mut leases, ACK - 1).is_empty());
         assert_eq!(due(&mut leases, ACK), [("m1".to_owned(), Lapse::Unheard)]);
         assert!(due(&mut leases, ACK + 1).is_empty(), "said once");
-        assert_eq!(due(&mut leases, ACK + LAPSE_AGAIN_MS).len(), 1, "and again until a commit ends it");
-        leases.moved("egrn", 9, &[moved(message(1, MessageState::Ready), Move::Unheard)], 7_000);
+        assert_eq!(due(&mut leases, ACK + LAPSE_RETRY_MS).len(), 1, "and again until a commit ends it");
+        leases.on_commit("egrn", 9, &[on_commit(message(1, MessageState::Ready), Move::Unheard)], 7_000);
         assert_eq!(due(&mut leases, 900 + WORK), [("m2".to_owned(), Lapse::Overdue)]);
         // A repeated acknowledgement does not restart the timeout.
         assert_eq!(leases.acknowledge("egrn", "one", ("m2", token(2)), 9_999), Ok(()));
-        leases.moved("egrn", 10, &[Event::Ended(Box::new(ended(2)))], 12_000);
+        leases.on_commit("egrn", 10, &[Event::Ended(Box::new(ended(2)))], 12_000);
         assert_eq!(leases.count("egrn"), (0, 0));
     }
 
@@ -423,16 +423,16 @@ mod tests {
     #[test]
     fn a_report_begins_the_work_time_anew_and_counts_as_acknowledgement() {
         let mut leases = leases(&[out(1, 1)], Phase::Delivered);
-        leases.moved("egrn", 8, &[moved(out(1, 1), Move::Progressed)], 900);
+        leases.on_commit("egrn", 8, &[on_commit(out(1, 1), Move::Progressed)], 900);
         assert!(due(&mut leases, 900 + WORK - 1).is_empty());
-        leases.moved("egrn", 9, &[moved(out(1, 1), Move::Withdrawn)], 5_000);
+        leases.on_commit("egrn", 9, &[on_commit(out(1, 1), Move::Withdrawn)], 5_000);
         assert_eq!(due(&mut leases, 900 + WORK), [("m1".to_owned(), Lapse::Overdue)], "nothing else does");
     }
 
     #[test]
     fn only_the_newest_token_of_the_right_connector_counts() {
         let mut leases = leases(&[out(1, 1)], Phase::Working);
-        leases.moved("egrn", 8, &[moved(out(1, 5), Move::HandedOut)], 0);
+        leases.on_commit("egrn", 8, &[on_commit(out(1, 5), Move::HandedOut)], 0);
         let mut said =
             |id: &str, connector: &str, of| leases.acknowledge("egrn", connector, (id, token(of)), 0);
         assert_eq!(said("m1", "one", 1), Err("DELIVERY_LOST"));
@@ -473,9 +473,9 @@ mod tests {
         // The process retried its last call and learned of the second delivery.
         leases.resumed("egrn", ("one", "a"), &[("m1", token(1))], 15);
         assert_eq!(leases.acknowledge("egrn", "one", ("m2", token(2)), 15), Ok(()));
-        assert!(due(&mut leases, 10 + LAPSE_AGAIN_MS).is_empty());
+        assert!(due(&mut leases, 10 + LAPSE_RETRY_MS).is_empty());
         // This message was just dispatched, possibly to a stream that no longer exists.
-        leases.moved("egrn", 8, &[moved(out(4, 4), Move::HandedOut)], 20);
+        leases.on_commit("egrn", 8, &[on_commit(out(4, 4), Move::HandedOut)], 20);
         leases.resumed("egrn", ("one", "a"), &[("m1", token(1)), ("m2", token(2))], 20);
         assert_eq!(due(&mut leases, 20), [("m4".to_owned(), Lapse::Unheard)], "no attempt was made");
         assert_eq!(due(&mut leases, 15 + WORK).len(), 4, "the rest has its full time");
@@ -487,14 +487,14 @@ mod tests {
         assert!(due(&mut leases, WORK - 1).is_empty());
         // After missed commits, known deliveries keep their leases, new ones are unacknowledged, and ended
         // ones are dropped.
-        leases.take_up("egrn", &channel(&[out(1, 1), out(2, 2)]), 20, Phase::Delivered, 4_000);
+        leases.reload("egrn", &channel(&[out(1, 1), out(2, 2)]), 20, Phase::Delivered, 4_000);
         assert_eq!(leases.through("egrn"), Some(20));
         assert_eq!(due(&mut leases, 4_000 + ACK), [("m2".to_owned(), Lapse::Unheard)]);
         assert_eq!(
             due(&mut leases, WORK),
             [("m1".to_owned(), Lapse::Overdue), ("m2".to_owned(), Lapse::Unheard)]
         );
-        leases.take_up("egrn", &channel(&[]), 21, Phase::Delivered, 30_000);
+        leases.reload("egrn", &channel(&[]), 21, Phase::Delivered, 30_000);
         assert!(due(&mut leases, u64::MAX / 2).is_empty());
     }
 

@@ -17,6 +17,6 @@ pub mod tracker;
 pub mod wire;
 
 pub use presence::{Session, SessionName};
-pub use reads::{ChannelHead, Worth};
-pub use tracker::{Keeper, KeeperFigures};
-pub use wire::{Ask, Delivered, LeaderAnswer};
+pub use reads::{ChannelHead, PollHint};
+pub use tracker::{ChannelTracker, DeliveryMetrics};
+pub use wire::{DeliveryRef, LeaderRequest, LeaderResponse};

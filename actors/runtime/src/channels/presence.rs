@@ -47,7 +47,7 @@ struct Present {
     node: u64,
     session: Session,
     /// The time of the last report, in monotonic milliseconds.
-    told_ms: u64,
+    reported_ms: u64,
 }
 
 /// The leader's table of attached connector sessions and the nodes that they are on.
@@ -60,8 +60,8 @@ impl Presence {
     /// Records a node's report of all its sessions. Returns those that a newer session has replaced. Each
     /// comes with its attach time, because the name may belong to a third session by the time the node gets
     /// the response.
-    pub fn told(&mut self, node: u64, sessions: Vec<Session>, now_ms: u64) -> Vec<(SessionName, i64)> {
-        self.sessions.retain(|_, present| present.node != node && present.told_ms + FORGET_MS > now_ms);
+    pub fn report(&mut self, node: u64, sessions: Vec<Session>, now_ms: u64) -> Vec<(SessionName, i64)> {
+        self.sessions.retain(|_, present| present.node != node && present.reported_ms + FORGET_MS > now_ms);
         let mut replaced = Vec::new();
         for session in sessions.into_iter().take(SESSIONS_MAX) {
             let name = session.name();
@@ -72,7 +72,7 @@ impl Presence {
             if newer {
                 replaced.push((name, session.attached_ms));
             } else {
-                self.sessions.insert(name, Present { node, session, told_ms: now_ms });
+                self.sessions.insert(name, Present { node, session, reported_ms: now_ms });
             }
         }
         replaced
@@ -82,7 +82,7 @@ impl Presence {
     pub fn of(&self, channel: &str, now_ms: u64) -> Vec<(u64, Session)> {
         self.sessions
             .values()
-            .filter(|present| present.session.channel == channel && present.told_ms + FORGET_MS > now_ms)
+            .filter(|present| present.session.channel == channel && present.reported_ms + FORGET_MS > now_ms)
             .map(|present| (present.node, present.session.clone()))
             .collect()
     }
@@ -108,10 +108,10 @@ mod tests {
     #[test]
     fn the_newer_of_two_streams_stays_and_silence_is_forgotten() {
         let mut presence = Presence::default();
-        assert!(presence.told(1, vec![session("a", 10), session("b", 10)], 0).is_empty());
-        assert!(presence.told(2, vec![session("a", 20)], 1).is_empty(), "the newer one takes the place");
+        assert!(presence.report(1, vec![session("a", 10), session("b", 10)], 0).is_empty());
+        assert!(presence.report(2, vec![session("a", 20)], 1).is_empty(), "the newer one takes the place");
         assert_eq!(
-            presence.told(1, vec![session("a", 10), session("b", 10)], 2),
+            presence.report(1, vec![session("a", 10), session("b", 10)], 2),
             [(session("a", 10).name(), 10)]
         );
         let attached: Vec<_> =
@@ -119,7 +119,7 @@ mod tests {
         assert_eq!(attached, [(2, "a".to_owned()), (1, "b".to_owned())]);
         assert!(presence.of("other", 3).is_empty());
         // A session missing from the same node's next report is dropped.
-        presence.told(1, Vec::new(), 4);
+        presence.report(1, Vec::new(), 4);
         assert_eq!(presence.of("egrn", 4).len(), 1);
         assert!(presence.of("egrn", 1 + FORGET_MS).is_empty(), "a node that fell silent");
     }

@@ -2,13 +2,13 @@
 //! the root, the settings or single messages.
 
 use crate::{
-    codec::{self, What},
+    codec::{self, RecordKind},
     load::unreadable,
     query::Snapshot,
     work::entity_key,
 };
 use okno_domain::{
-    channel::{Breaker, Inbox, Mode, Outgoing, Part, Root, Settings, letter_part, message_part},
+    channel::{Breaker, InboundRecord, Mode, Outgoing, Part, Root, Settings, inbound_part, message_part},
     entity::EntityRef,
     registry::Kind,
 };
@@ -31,33 +31,35 @@ pub struct ChannelHead {
 
 /// An estimate of when polling a channel for messages may succeed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Worth {
+pub enum PollHint {
     /// Messages may be available now.
     Now,
     /// No message is available before this time (Unix milliseconds) unless the channel changes.
     At(i64),
     /// No message is available until the channel changes.
-    Moved,
+    OnChange,
 }
 
 impl ChannelHead {
     /// Estimates when the channel may have messages to dispatch, to avoid useless requests. The channel
     /// entity makes the actual decision.
-    pub fn worth_asking(&self, now_ms: i64) -> Worth {
+    pub fn poll_hint(&self, now_ms: i64) -> PollHint {
         let counts = &self.root.counts;
         let busy = counts.out.saturating_add(counts.asking).saturating_add(counts.awaiting);
         if self.root.mode == Mode::Paused || counts.live <= busy {
-            return Worth::Moved;
+            return PollHint::OnChange;
         }
         let out = usize::try_from(counts.out).unwrap_or(usize::MAX);
         if out >= self.settings.slots() {
-            return Worth::Moved;
+            return PollHint::OnChange;
         }
         let probes = self.settings.breaker.as_ref().map(|breaker| usize::from(breaker.probes));
         match (self.root.account.breaker, probes) {
-            (Breaker::Open { until_ms, .. }, Some(_)) if now_ms < until_ms => Worth::At(until_ms),
-            (Breaker::Open { .. } | Breaker::HalfOpen { .. }, Some(probes)) if out >= probes => Worth::Moved,
-            _ => Worth::Now,
+            (Breaker::Open { until_ms, .. }, Some(_)) if now_ms < until_ms => PollHint::At(until_ms),
+            (Breaker::Open { .. } | Breaker::HalfOpen { .. }, Some(probes)) if out >= probes => {
+                PollHint::OnChange
+            }
+            _ => PollHint::Now,
         }
     }
 }
@@ -68,7 +70,7 @@ fn key_of(code: &str) -> Option<EntityKey> {
 }
 
 fn part(key: &EntityKey, record: &Record) -> Result<Part, StorageError> {
-    codec::decode(What::Part(Kind::Channel), record).map_err(|error| unreadable(key, &error))
+    codec::decode(RecordKind::Part(Kind::Channel), record).map_err(|error| unreadable(key, &error))
 }
 
 impl Snapshot {
@@ -76,8 +78,8 @@ impl Snapshot {
     pub fn channel_head(&self, code: &str) -> Result<Option<ChannelHead>, StorageError> {
         let Some(key) = key_of(code) else { return Ok(None) };
         let Some((head_index, record)) = self.view.root(&key)? else { return Ok(None) };
-        let root: Root =
-            codec::decode(What::Root(Kind::Channel), &record).map_err(|error| unreadable(&key, &error))?;
+        let root: Root = codec::decode(RecordKind::Root(Kind::Channel), &record)
+            .map_err(|error| unreadable(&key, &error))?;
         let Some(record) = self.view.part(&key, b"settings")? else { return Ok(None) };
         let Part::Settings(settings) = part(&key, &record)? else { return Ok(None) };
         Ok(Some(ChannelHead {
@@ -107,11 +109,15 @@ impl Snapshot {
     }
 
     /// Reads one inbound message by its number.
-    pub fn channel_letter(&self, code: &str, number: u64) -> Result<Option<Arc<Inbox>>, StorageError> {
+    pub fn channel_inbound(
+        &self,
+        code: &str,
+        number: u64,
+    ) -> Result<Option<Arc<InboundRecord>>, StorageError> {
         let Some(key) = key_of(code) else { return Ok(None) };
-        let Some(record) = self.view.part(&key, letter_part(number).as_bytes())? else { return Ok(None) };
+        let Some(record) = self.view.part(&key, inbound_part(number).as_bytes())? else { return Ok(None) };
         match part(&key, &record)? {
-            Part::Letter(letter) => Ok(Some(letter)),
+            Part::Letter(inbound) => Ok(Some(inbound)),
             Part::Message(_) | Part::Settings(_) | Part::Past(_) => Ok(None),
         }
     }

@@ -13,11 +13,11 @@
 use super::{
     leases::{Leases, Phase},
     presence::Presence,
-    wire::{self, Ask, LeaderAnswer},
+    wire::{self, LeaderRequest, LeaderResponse},
 };
 use crate::{
     call::{Call, CallResult},
-    fatal::End,
+    fatal::FatalError,
     gateway::{Forwarder, Gateway},
     query::{Query, Read},
     shell::Clock,
@@ -43,11 +43,11 @@ use std::{
 use tokio::sync::broadcast::{self, error::RecvError};
 
 /// The interval between checks for expired leases: a fifth of the shortest allowed acknowledgement timeout.
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// The pause before retrying a request to the leader.
-const ASK_AGAIN: Duration = Duration::from_millis(50);
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
 /// The timeout of a `Lapse` command, after which it is proposed again.
-const LAPSE_WITHIN: Duration = Duration::from_secs(5);
+const LAPSE_TIMEOUT: Duration = Duration::from_secs(5);
 /// Commits of one channel read at a time.
 const HISTORY_PAGE: usize = 256;
 /// Channels listed at a time.
@@ -73,10 +73,10 @@ struct Inner {
 
 /// A handle to the task that tracks delivery leases and attached connectors on the leader. Cheap to clone.
 #[derive(Clone)]
-pub struct Keeper(Arc<Inner>);
+pub struct ChannelTracker(Arc<Inner>);
 
-/// The dependencies of a [`Keeper`].
-pub(crate) struct KeeperParts {
+/// The dependencies of a [`ChannelTracker`].
+pub(crate) struct TrackerParts {
     pub proposer: Arc<dyn Proposer>,
     pub forwarder: Arc<dyn Forwarder>,
     pub gateway: Gateway,
@@ -88,16 +88,16 @@ pub(crate) struct KeeperParts {
 
 /// Delivery counts of one channel, for metrics.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct KeeperFigures {
+pub struct DeliveryMetrics {
     pub channel: String,
     /// Deliveries that are not acknowledged yet. `working` counts the acknowledged ones.
     pub delivered: usize,
     pub working: usize,
 }
 
-impl Keeper {
-    pub(crate) fn new(parts: KeeperParts) -> Self {
-        let KeeperParts { proposer, forwarder, gateway, query, clock, principal } = parts;
+impl ChannelTracker {
+    pub(crate) fn new(parts: TrackerParts) -> Self {
+        let TrackerParts { proposer, forwarder, gateway, query, clock, principal } = parts;
         let state = State {
             term: None,
             leases: Leases::default(),
@@ -109,23 +109,23 @@ impl Keeper {
     }
 
     /// Runs until the node stops. Returns `Err` if storage fails.
-    pub(crate) async fn run(self) -> Result<(), End> {
+    pub(crate) async fn run(self) -> Result<(), FatalError> {
         let mut slices = self.0.query.subscribe();
         // A restarted task has missed commits, so it reloads everything.
         let known = self.0.state.lock().term.take();
         self.follow_role(known)?;
         let mut roles = self.0.proposer.roles();
-        let mut look = tokio::time::interval(LOOK_EVERY);
-        look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut poll = tokio::time::interval(POLL_INTERVAL);
+        poll.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             tokio::select! {
                 changed = roles.changed() => if changed.is_err() { return Ok(()) },
                 slice = slices.recv() => match slice {
                     Ok(slice) => self.applied(&slice, &mut slices)?,
-                    Err(RecvError::Lagged(_)) => self.read_all_again()?,
+                    Err(RecvError::Lagged(_)) => self.reload_all()?,
                     Err(RecvError::Closed) => return Ok(()),
                 },
-                _ = look.tick() => self.say_what_ran_out(),
+                _ = poll.tick() => self.report_expired(),
             }
             self.follow_role(None)?;
         }
@@ -133,7 +133,7 @@ impl Keeper {
 
     /// Builds or drops the state when leadership changes. `known` is the term in which the task tracked
     /// leases before it was restarted.
-    fn follow_role(&self, known: Option<u64>) -> Result<(), End> {
+    fn follow_role(&self, known: Option<u64>) -> Result<(), FatalError> {
         let term = self.0.proposer.role().leading_term();
         if self.0.state.lock().term == term {
             return Ok(());
@@ -144,12 +144,12 @@ impl Keeper {
                 let now_ms = self.0.clock.now_ms();
                 if known == Some(term) {
                     // Assume that they are acknowledged, because a connector does not acknowledge twice.
-                    leases.take_up(code, &read.value, read.head_index, Phase::Working, now_ms);
+                    leases.reload(code, &read.value, read.head_index, Phase::Working, now_ms);
                 } else {
                     leases.begin(code, &read.value, read.head_index, term, now_ms);
                 }
             };
-            blocking(|| self.each_channel(take_up)).map_err(end)?;
+            blocking(|| self.each_channel(take_up)).map_err(fatal_error)?;
         }
         let mut state = self.0.state.lock();
         *state = State { term, leases, presence: Presence::default(), lapsing: BTreeSet::new() };
@@ -183,14 +183,14 @@ impl Keeper {
         let newer = state.leases.through(code).is_none_or(|through| through < read.head_index);
         if state.term == Some(term) && newer {
             let now_ms = self.0.clock.now_ms();
-            state.leases.take_up(code, &read.value, read.head_index, Phase::Delivered, now_ms);
+            state.leases.reload(code, &read.value, read.head_index, Phase::Delivered, now_ms);
         }
     }
 
     /// Reloads all channels after missed commits.
-    fn read_all_again(&self) -> Result<(), End> {
+    fn reload_all(&self) -> Result<(), FatalError> {
         let Some(term) = self.0.state.lock().term else { return Ok(()) };
-        blocking(|| self.each_channel(|code, read| self.merge(term, code, read))).map_err(end)
+        blocking(|| self.each_channel(|code, read| self.merge(term, code, read))).map_err(fatal_error)
     }
 
     /// Catches up on the channels changed by this slice and by any slices queued after it.
@@ -198,21 +198,21 @@ impl Keeper {
         &self,
         slice: &AppliedSlice,
         slices: &mut broadcast::Receiver<Arc<AppliedSlice>>,
-    ) -> Result<(), End> {
-        let mut moved = BTreeSet::new();
-        gather(slice, &mut moved);
+    ) -> Result<(), FatalError> {
+        let mut changed = BTreeSet::new();
+        collect_changed(slice, &mut changed);
         loop {
             match slices.try_recv() {
-                Ok(slice) => gather(&slice, &mut moved),
-                Err(broadcast::error::TryRecvError::Lagged(_)) => return self.read_all_again(),
+                Ok(slice) => collect_changed(&slice, &mut changed),
+                Err(broadcast::error::TryRecvError::Lagged(_)) => return self.reload_all(),
                 Err(_) => break,
             }
         }
-        if moved.is_empty() {
+        if changed.is_empty() {
             return Ok(());
         }
         let Some(term) = self.0.state.lock().term else { return Ok(()) };
-        blocking(|| moved.iter().try_for_each(|code| self.catch_up(term, code))).map_err(end)
+        blocking(|| changed.iter().try_for_each(|code| self.catch_up(term, code))).map_err(fatal_error)
     }
 
     /// Processes one channel's newly applied commits. Concurrent calls are safe: each starts reading no later
@@ -242,7 +242,7 @@ impl Keeper {
                         _ => None,
                     })
                     .collect();
-                state.leases.moved(code, commit.index, &events, self.0.clock.now_ms());
+                state.leases.on_commit(code, commit.index, &events, self.0.clock.now_ms());
                 after = commit.index;
             }
             drop(state);
@@ -252,7 +252,7 @@ impl Keeper {
         }
     }
 
-    fn say_what_ran_out(&self) {
+    fn report_expired(&self) {
         let mut state = self.0.state.lock();
         let State { term: Some(term), leases, lapsing, .. } = &mut *state else { return };
         for (code, lapsed) in leases.due(self.0.clock.now_ms(), lapsing) {
@@ -275,7 +275,7 @@ impl Keeper {
             hash: [0; 32],
             target: EntityRef { kind: Kind::Channel, id: code.clone() },
             command: AnyCommand::Channel(Command::Lapse { lapsed, term }),
-            deadline: Instant::now() + LAPSE_WITHIN,
+            deadline: Instant::now() + LAPSE_TIMEOUT,
             trace: String::new(),
         };
         match self.0.gateway.call(call).await {
@@ -287,102 +287,105 @@ impl Keeper {
 
     /// Sends a request to the current leader, with retries. Returns `None` if no leader responds by the
     /// deadline.
-    pub async fn ask(&self, ask: Ask, deadline: Instant) -> Option<LeaderAnswer> {
+    pub async fn request(&self, request: LeaderRequest, deadline: Instant) -> Option<LeaderResponse> {
         loop {
-            let told = match self.0.proposer.role().role {
-                Role::Leader { ready: true } => self.answer(ask.clone()),
-                Role::Follower { leader: Some(leader) } => self.forward(leader, &ask, deadline).await,
+            let response = match self.0.proposer.role().role {
+                Role::Leader { ready: true } => self.respond(request.clone()),
+                Role::Follower { leader: Some(leader) } => self.forward(leader, &request, deadline).await,
                 Role::Follower { leader: None } | Role::Candidate | Role::Leader { ready: false } => {
-                    LeaderAnswer::NotLeading
+                    LeaderResponse::NotLeading
                 }
             };
-            if told != LeaderAnswer::NotLeading {
-                return Some(told);
+            if response != LeaderResponse::NotLeading {
+                return Some(response);
             }
-            if Instant::now() + ASK_AGAIN >= deadline {
+            if Instant::now() + RETRY_PAUSE >= deadline {
                 return None;
             }
-            tokio::time::sleep(ASK_AGAIN).await;
+            tokio::time::sleep(RETRY_PAUSE).await;
         }
     }
 
-    async fn forward(&self, to: NodeId, ask: &Ask, deadline: Instant) -> LeaderAnswer {
-        let Some(payload) = wire::encode_ask(ask) else { return LeaderAnswer::NotLeading };
-        let answer = self.0.forwarder.forward(to, payload, deadline).await;
-        answer.ok().and_then(|bytes| wire::decode_told(&bytes)).unwrap_or(LeaderAnswer::NotLeading)
+    async fn forward(&self, to: NodeId, request: &LeaderRequest, deadline: Instant) -> LeaderResponse {
+        let Some(payload) = wire::encode_request(request) else { return LeaderResponse::NotLeading };
+        let respond = self.0.forwarder.forward(to, payload, deadline).await;
+        respond.ok().and_then(|bytes| wire::decode_response(&bytes)).unwrap_or(LeaderResponse::NotLeading)
     }
 
     /// Serves a request on the leader.
-    fn answer(&self, ask: Ask) -> LeaderAnswer {
+    fn respond(&self, request: LeaderRequest) -> LeaderResponse {
         let leading = || self.0.proposer.role().leading_term();
         let Some(term) = self.0.state.lock().term.filter(|term| leading() == Some(*term)) else {
-            return LeaderAnswer::NotLeading;
+            return LeaderResponse::NotLeading;
         };
-        let current = match &ask {
-            Ask::Acknowledge { channel, .. }
-            | Ask::Lost { channel, .. }
-            | Ask::Resumed { channel, .. }
-            | Ask::Holds { channel, .. } => blocking(|| self.catch_up(term, channel)),
-            Ask::Present { .. } | Ask::Attached { .. } => Ok(()),
+        let current = match &request {
+            LeaderRequest::Acknowledge { channel, .. }
+            | LeaderRequest::Lost { channel, .. }
+            | LeaderRequest::Resumed { channel, .. }
+            | LeaderRequest::Holds { channel, .. } => blocking(|| self.catch_up(term, channel)),
+            LeaderRequest::Present { .. } | LeaderRequest::Attached { .. } => Ok(()),
         };
         if let Err(error) = current {
             // The task's main loop will hit the same error and handle it.
             tracing::error!(%error, "a channel cannot be read");
-            return LeaderAnswer::NotLeading;
+            return LeaderResponse::NotLeading;
         }
         let now_ms = self.0.clock.now_ms();
         let mut state = self.0.state.lock();
         if state.term != Some(term) || leading() != Some(term) {
-            return LeaderAnswer::NotLeading;
+            return LeaderResponse::NotLeading;
         }
-        match ask {
-            Ask::Present { node, sessions } => {
-                LeaderAnswer::Replaced(state.presence.told(node, sessions, now_ms))
+        match request {
+            LeaderRequest::Present { node, sessions } => {
+                LeaderResponse::Replaced(state.presence.report(node, sessions, now_ms))
             }
-            Ask::Attached { channel } => LeaderAnswer::Attached(state.presence.of(&channel, now_ms)),
-            ask => state.leases.answer(&ask, now_ms),
+            LeaderRequest::Attached { channel } => {
+                LeaderResponse::Attached(state.presence.of(&channel, now_ms))
+            }
+            request => state.leases.respond(&request, now_ms),
         }
     }
 
     /// Returns delivery counts for all channels on the leader, and an empty list on other nodes.
-    pub fn figures(&self) -> Vec<KeeperFigures> {
+    pub fn metrics(&self) -> Vec<DeliveryMetrics> {
         let state = self.0.state.lock();
         let count = |code: &str| {
             let (delivered, working) = state.leases.count(code);
-            KeeperFigures { channel: code.to_owned(), delivered, working }
+            DeliveryMetrics { channel: code.to_owned(), delivered, working }
         };
         state.leases.codes().map(count).collect()
     }
 }
 
-/// Routes forwarded payloads: requests about deliveries go to the [`Keeper`], all others to the gateway.
-pub(crate) struct Forwards {
-    pub keeper: Keeper,
+/// Routes forwarded payloads: requests about deliveries go to the [`ChannelTracker`], all others to the gateway.
+pub(crate) struct ForwardRouter {
+    pub tracker: ChannelTracker,
     pub gateway: Gateway,
 }
 
-impl ForwardHandler for Forwards {
+impl ForwardHandler for ForwardRouter {
     fn handle(&self, from: NodeId, payload: Bytes) -> BoxFuture<'static, Bytes> {
-        match wire::decode_ask(&payload) {
+        match wire::decode_request(&payload) {
             None => self.gateway.handle(from, payload),
-            Some(Ok(ask)) => {
-                let keeper = self.keeper.clone();
-                Box::pin(async move { wire::encode_told(&keeper.answer(ask)) })
+            Some(Ok(request)) => {
+                let tracker = self.tracker.clone();
+                Box::pin(async move { wire::encode_response(&tracker.respond(request)) })
             }
             Some(Err(error)) => {
                 tracing::warn!(from, %error, "a question about deliveries cannot be read");
-                Box::pin(async { wire::encode_told(&LeaderAnswer::NotLeading) })
+                Box::pin(async { wire::encode_response(&LeaderResponse::NotLeading) })
             }
         }
     }
 }
 
 /// Collects the codes of the channels that changed in a slice.
-fn gather(slice: &AppliedSlice, moved: &mut BTreeSet<String>) {
-    let entities = slice.entries.iter().filter(|entry| entry.moved).filter_map(|entry| entry.entity.as_ref());
+fn collect_changed(slice: &AppliedSlice, changed: &mut BTreeSet<String>) {
+    let entities =
+        slice.entries.iter().filter(|entry| entry.changed).filter_map(|entry| entry.entity.as_ref());
     for entity in entities.filter(|entity| entity.kind() == Kind::Channel.name()) {
-        if !moved.contains(entity.id()) {
-            moved.insert(entity.id().to_owned());
+        if !changed.contains(entity.id()) {
+            changed.insert(entity.id().to_owned());
         }
     }
 }
@@ -396,6 +399,6 @@ fn blocking<T>(read: impl FnOnce() -> T) -> T {
     }
 }
 
-fn end(error: StorageError) -> End {
-    End::of("channel keeper", &error)
+fn fatal_error(error: StorageError) -> FatalError {
+    FatalError::of("channel keeper", &error)
 }

@@ -7,14 +7,14 @@
 //! - Nothing is decided for another office.
 
 use super::{
-    DECIDED, Now, Office, Route,
-    disk::{self, Beside, JOURNAL, Phase},
+    Now, Office, Route, SYNCED_KINDS,
+    disk::{self, ExtraWrites, JOURNAL, Phase},
 };
 use crate::{
     attempts,
     call::{self, Answer, Call, CallResult, Cause},
     cell::{AnyCell, Cell, CellInput, CellOutput},
-    codec::{self, What},
+    codec::{self, RecordKind},
     load::{cell_of, unreadable},
     shard::request_time_ms,
     sys,
@@ -29,7 +29,7 @@ use okno_domain::{
     file::File,
     message::Message as DomainMessage,
     number::CaseNumber,
-    office_sync::{Deed, Done, ENTRY_BYTES_MAX, Entry, Far, Request},
+    office_sync::{Decided, DeferredMessage, ENTRY_BYTES_MAX, Entry, OfflineAction, Request},
     queue::Queue,
     refusal::{LINE_NEEDED, WORK_LIMIT, refuse},
     registry::{AnyCommand, Registered},
@@ -47,7 +47,7 @@ use std::sync::Arc;
 
 /// A request whose id was created up to this long after the last contact may still have reached the cluster,
 /// because clocks differ.
-const CROSSED_WITHIN_MS: i64 = 10 * MINUTE_MS;
+const CLOCK_SKEW_MAX_MS: i64 = 10 * MINUTE_MS;
 /// The maximum age of the time that readers see.
 const TIME_EVERY_MS: i64 = 30_000;
 /// The number of outbox messages read at a time.
@@ -62,7 +62,7 @@ struct Proposal {
 
 impl Office {
     /// Decides a command offline. A command that needs the cluster is refused with `LINE_NEEDED`. Nothing is
-    /// applied unless the route is [`Route::Here`]. `Err` is a fatal disk error.
+    /// applied unless the route is [`Route::Local`]. `Err` is a fatal disk error.
     pub fn call(&mut self, call: Call, now: Now) -> Result<CallResult, StorageError> {
         let kind = call.target.kind;
         let answer = self.answer(call, now)?;
@@ -71,7 +71,7 @@ impl Office {
     }
 
     fn answer(&mut self, call: Call, now: Now) -> Result<Answer, StorageError> {
-        if self.route(now) != Route::Here {
+        if self.route(now) != Route::Local {
             return Ok(Answer::NotApplied(Cause::NoLeader));
         }
         let origin = Origin { principal: call.principal, workstation: call.workstation };
@@ -83,10 +83,10 @@ impl Office {
         if let Work::Call(call) = &work {
             if let Some(known) = self.state.reader().view().request(&call.request.key)? {
                 let same = known.hash == call.request.hash;
-                let done = Answer::Done { reply: Some(known.reply), index: self.state.mark().index };
+                let done = Answer::Done { reply: Some(known.reply), index: self.state.position().index };
                 return Ok(if same { done } else { Answer::Refused(call::reused()) });
             }
-            if !self.decides(&call.entity, &call.command) {
+            if !self.can_decide(&call.entity, &call.command) {
                 return Ok(Answer::Refused(refuse(LINE_NEEDED)));
             }
         }
@@ -96,7 +96,7 @@ impl Office {
         Ok(answer)
     }
 
-    fn decides(&self, entity: &EntityKey, command: &AnyCommand) -> bool {
+    fn can_decide(&self, entity: &EntityKey, command: &AnyCommand) -> bool {
         use account::Command::{Fail, SignIn, SignOut, Use};
         match command {
             AnyCommand::Case(case::Command::Open(opening)) => opening.office == *self.office,
@@ -114,19 +114,19 @@ impl Office {
     }
 
     /// Switches to offline mode after the link has timed out, so that the office decides commands itself.
-    pub(super) fn go_alone(&mut self, now: Now) -> Result<(), StorageError> {
-        (self.saved.phase, self.saved.alone_ms) = (Phase::Alone, self.saved.heard_ms);
+    pub(super) fn go_offline(&mut self, now: Now) -> Result<(), StorageError> {
+        (self.saved.phase, self.saved.offline_since_ms) = (Phase::Offline, self.saved.heard_ms);
         self.resume()?;
-        if self.route(now) != Route::Here {
+        if self.route(now) != Route::Local {
             return self.save(Batch::default(), Sync::Yes);
         }
         // The replica may date from a moment when the cluster had suspended the queue's timers. This message
         // sets them all again.
-        let (from, to) = (self.own(Kind::Outpost)?, self.own(Kind::Queue)?);
+        let (from, to) = (self.own_key(Kind::Outpost)?, self.own_key(Kind::Queue)?);
         let now_ms = self.stamp(now);
         let commit = self.bare(from, CommitId::NONE, now_ms);
-        let commit = self.sending(commit, to, None, &DomainMessage::Alone(false))?;
-        self.apply(&commit, Beside::default())?;
+        let commit = self.with_message(commit, to, None, &DomainMessage::Offline(false))?;
+        self.apply(&commit, ExtraWrites::default())?;
         self.deliver(now_ms)?;
         self.publish()
     }
@@ -142,7 +142,7 @@ impl Office {
             let found = view.outbox(after.as_ref(), PAGE)?;
             let Some(last) = found.last() else { break };
             after = Some(last.key.clone());
-            self.messages.extend(found.into_iter().filter(|message| is_near(&message.key)));
+            self.messages.extend(found.into_iter().filter(|message| is_local(&message.key)));
         }
         self.messages.make_contiguous().sort_by_key(|message| (message.key.commit, message.key.place));
         Ok(())
@@ -160,9 +160,9 @@ impl Office {
                 self.deliver(now_ms)?;
             }
         }
-        if now_ms - self.state.mark().time_ms >= TIME_EVERY_MS {
+        if now_ms - self.state.position().time_ms >= TIME_EVERY_MS {
             let commit = self.bare(sys::key_of(&SystemOp::Time), CommitId::NONE, now_ms);
-            self.apply(&Commit { system: Some(SystemOp::Time), ..commit }, Beside::default())?;
+            self.apply(&Commit { system: Some(SystemOp::Time), ..commit }, ExtraWrites::default())?;
         }
         self.publish()
     }
@@ -170,8 +170,8 @@ impl Office {
     /// Delivers pending messages between cases and the queue. The cell's hop limit bounds every chain.
     fn deliver(&mut self, now_ms: i64) -> Result<(), StorageError> {
         while let Some(message) = self.messages.pop_front() {
-            if codec::decode(What::Message, &message.record) == Ok(DomainMessage::NumberWanted) {
-                self.give_number(&message, now_ms)?;
+            if codec::decode(RecordKind::Message, &message.record) == Ok(DomainMessage::NumberWanted) {
+                self.assign_number(&message, now_ms)?;
             } else {
                 self.step(Work::Message(message), now_ms)?;
             }
@@ -181,7 +181,7 @@ impl Office {
 
     /// Responds to a request for a case number from the office's own blocks. The queue's numbers cannot be
     /// used, because the cluster continues to issue them for portal cases.
-    fn give_number(&mut self, wanted: &Message, now_ms: i64) -> Result<(), StorageError> {
+    fn assign_number(&mut self, wanted: &Message, now_ms: i64) -> Result<(), StorageError> {
         let Some(base) = self.with_queue(|_, queue| Ok(queue.head()))? else { return Ok(()) };
         let next = self.free_numbers().next().map(|(series, places)| (series, places.start));
         let answer = match next.and_then(|(series, place)| CaseNumber::of(series, place).zip(next)) {
@@ -198,8 +198,9 @@ impl Office {
             consumed: vec![wanted.key.clone()],
             ..self.bare(wanted.key.target.clone(), base, now_ms)
         };
-        let commit = self.sending(commit, wanted.key.source.clone(), Some(wanted.key.clone()), &answer)?;
-        self.apply(&commit, Beside::default()).map(drop)
+        let commit =
+            self.with_message(commit, wanted.key.source.clone(), Some(wanted.key.clone()), &answer)?;
+        self.apply(&commit, ExtraWrites::default()).map(drop)
     }
 
     /// Returns the unused case numbers as a series and a range of positions, in the order in which they are
@@ -215,10 +216,10 @@ impl Office {
         let Some(this) = entity_ref(input.work.entity()) else { return Ok(Answer::Gone) };
         let answer = match this.kind {
             Kind::Queue => self.with_queue(|office, queue| office.run(queue, &input))?,
-            Kind::Case => self.once::<Case>(this, &input)?,
-            Kind::Draft => self.once::<Draft>(this, &input)?,
-            Kind::Account => self.once::<Account>(this, &input)?,
-            Kind::File => self.once::<File>(this, &input)?,
+            Kind::Case => self.run_once::<Case>(this, &input)?,
+            Kind::Draft => self.run_once::<Draft>(this, &input)?,
+            Kind::Account => self.run_once::<Account>(this, &input)?,
+            Kind::File => self.run_once::<File>(this, &input)?,
             _ => Some(Answer::Refused(refuse(LINE_NEEDED))),
         };
         Ok(answer.unwrap_or(Answer::NotApplied(Cause::EntityFailed)))
@@ -231,7 +232,7 @@ impl Office {
             .ok())
     }
 
-    fn once<E: Registered>(
+    fn run_once<E: Registered>(
         &mut self,
         this: EntityRef,
         input: &CellInput,
@@ -250,9 +251,9 @@ impl Office {
             None => self.load(EntityRef { kind: Kind::Queue, id: self.office.to_string() })?.map(Box::new),
         };
         let Some(mut queue) = queue else { return Ok(None) };
-        self.spoiled = false;
+        self.needs_rebuild = false;
         let result = with(self, &mut queue)?;
-        self.queue = (!self.spoiled).then_some(queue);
+        self.queue = (!self.needs_rebuild).then_some(queue);
         Ok(Some(result))
     }
 
@@ -261,15 +262,15 @@ impl Office {
             Work::Call(call) => E::command_of(&call.command),
             _ => None,
         };
-        let footing = cell.state().footing(command);
+        let precondition = cell.state().precondition(command);
         let output = cell.handle(input, &self.env);
         // The cell is ahead of the disk until its proposal is applied.
-        self.spoiled = !matches!(output, CellOutput::Refused { spoiled: false, .. });
+        self.needs_rebuild = !matches!(output, CellOutput::Refused { needs_rebuild: false, .. });
         let (data, reply) = match output {
             CellOutput::Proposed { data, reply, .. } => (data, reply),
             CellOutput::Refused { refusal, .. } => return Ok(Answer::Refused(refusal)),
             CellOutput::NotNow(cause) => return Ok(Answer::NotApplied(cause)),
-            CellOutput::Blind { end } => {
+            CellOutput::Fatal { end } => {
                 return Err(StorageError::Corrupt { what: "office's copy", detail: format!("{end:?}") });
             }
             CellOutput::Failed { reason } => {
@@ -278,47 +279,50 @@ impl Office {
             }
         };
         let commit = Commit::decode(&data)?;
-        let entry = self.entry_of::<E>(&commit, &input.work)?.map(|entry| Entry { footing, ..entry });
-        let Some(index) = self.write_down(Proposal { commit, data, entry })? else {
+        let entry =
+            self.entry_of::<E>(&commit, &input.work)?.map(|entry| Entry { footing: precondition, ..entry });
+        let Some(index) = self.persist(Proposal { commit, data, entry })? else {
             return Ok(Answer::Refused(call::too_large()));
         };
-        self.spoiled = false;
+        self.needs_rebuild = false;
         Ok(Answer::Done { reply, index })
     }
 
     /// Builds the journal entry for a commit, or `None` if there is nothing to sync. Files are synced by
     /// uploading their bytes.
     fn entry_of<E: Registered>(&self, commit: &Commit, work: &Work) -> Result<Option<Entry>, StorageError> {
-        let from_outpost =
+        let from_office_sync =
             matches!(work, Work::Message(message) if message.key.source.kind() == Kind::Outpost.name());
-        if commit.events.is_empty() || !DECIDED.contains(&E::KIND) || from_outpost {
+        if commit.events.is_empty() || !SYNCED_KINDS.contains(&E::KIND) || from_office_sync {
             return Ok(None);
         }
         let damaged = |error| unreadable(&commit.entity, &error);
-        let events =
-            commit.events.iter().map(|record| codec::decode(What::Event(E::KIND), record).map(E::event_into));
+        let events = commit
+            .events
+            .iter()
+            .map(|record| codec::decode(RecordKind::Event(E::KIND), record).map(E::event_into));
         let reply = commit
             .replies
             .first()
-            .map(|known| codec::decode(What::Reply(E::KIND), &known.reply).map(E::reply_into));
+            .map(|known| codec::decode(RecordKind::Reply(E::KIND), &known.reply).map(E::reply_into));
         let call = if let Work::Call(call) = work { Some(call) } else { None };
-        let done = Done {
+        let done = Decided {
             command: call.map(|call| call.command.clone()),
             events: events.collect::<Result<_, _>>().map_err(damaged)?,
             reply: reply.transpose().map_err(damaged)?,
         };
         let mut sends = Vec::new();
-        for sent in commit.sent.iter().filter(|sent| !is_near(&sent.key)) {
-            let message = codec::decode(What::Message, &sent.record).map_err(damaged)?;
-            sends.extend(entity_ref(&sent.key.target).zip(Far::of(message)));
+        for sent in commit.sent.iter().filter(|sent| !is_local(&sent.key)) {
+            let message = codec::decode(RecordKind::Message, &sent.record).map_err(damaged)?;
+            sends.extend(entity_ref(&sent.key.target).zip(DeferredMessage::of(message)));
         }
         let timers = commit.timers.iter().filter_map(|change| match change {
             TimerChange::Set(timer) => Some((timer.name.clone(), Some(timer.due_ms))),
             TimerChange::Clear(timer) => Some((timer.name.clone(), None)),
             TimerChange::Fire(_) => None,
         });
-        let crossed = |made_ms: i64| made_ms <= self.saved.alone_ms + CROSSED_WITHIN_MS;
-        Ok(Deed::of(E::KIND, done).map(|deed| Entry {
+        let may_have_arrived = |made_ms: i64| made_ms <= self.saved.offline_since_ms + CLOCK_SKEW_MAX_MS;
+        Ok(OfflineAction::of(E::KIND, done).map(|action| Entry {
             sequence: self.saved.written + 1,
             at_ms: commit.time_ms,
             entity: commit.entity.id().to_owned(),
@@ -332,10 +336,10 @@ impl Office {
                 perhaps_after: self
                     .saved
                     .copied
-                    .filter(|_| request_time_ms(call.request.key.id).is_some_and(crossed)),
+                    .filter(|_| request_time_ms(call.request.key.id).is_some_and(may_have_arrived)),
             }),
             footing: Default::default(),
-            deed,
+            deed: action,
             sends,
             timers: timers.collect(),
         }))
@@ -343,25 +347,23 @@ impl Office {
 
     /// Applies a commit together with its journal entry and returns its index. Returns `None` if the entry
     /// cannot be encoded or is too large to sync.
-    fn write_down(
-        &mut self,
-        Proposal { commit, data, entry }: Proposal,
-    ) -> Result<Option<u64>, StorageError> {
-        let mut beside =
-            Beside { batch: Batch::default(), undone: commit.entity.kind() != Kind::File.name() };
+    fn persist(&mut self, Proposal { commit, data, entry }: Proposal) -> Result<Option<u64>, StorageError> {
+        let mut extra =
+            ExtraWrites { batch: Batch::default(), undoable: commit.entity.kind() != Kind::File.name() };
         if let Some(entry) = entry {
             let bytes = codec::encode_wire_at(self.env.worlds.level(), &entry).ok();
             let Some(bytes) = bytes.filter(|bytes| bytes.len() <= ENTRY_BYTES_MAX) else { return Ok(None) };
-            let counts = entry.request.is_some() && matches!(entry.deed, Deed::Case(_) | Deed::Queue(_));
+            let counts = entry.request.is_some()
+                && matches!(entry.deed, OfflineAction::Case(_) | OfflineAction::Queue(_));
             self.saved.things += u64::from(counts);
             (self.saved.written, self.saved.stamp_ms) = (entry.sequence, entry.at_ms);
             let row = [&self.saved.things.to_be_bytes()[..], &bytes].concat();
-            beside.batch.put(Cf::Log, disk::key(JOURNAL, entry.sequence), row);
+            extra.batch.put(Cf::Log, disk::key(JOURNAL, entry.sequence), row);
         }
-        self.apply_bytes(data, beside).map(Some)
+        self.apply_bytes(data, extra).map(Some)
     }
 
-    fn own(&self, kind: Kind) -> Result<EntityKey, StorageError> {
+    fn own_key(&self, kind: Kind) -> Result<EntityKey, StorageError> {
         let key = entity_key(&EntityRef { kind, id: self.office.to_string() });
         key.map_err(|error| StorageError::Corrupt { what: "office's code", detail: error.to_string() })
     }
@@ -370,28 +372,28 @@ impl Office {
         Commit::bare(entity, CommitId { term: self.term, counter: self.env.counter.next() }, base, now_ms)
     }
 
-    fn sending(
+    fn with_message(
         &self,
         mut commit: Commit,
         target: EntityKey,
         answers: Option<MessageKey>,
         message: &DomainMessage,
     ) -> Result<Commit, StorageError> {
-        let record = codec::encode_at(What::Message, self.env.worlds.level(), message)
+        let record = codec::encode_at(RecordKind::Message, self.env.worlds.level(), message)
             .map_err(|why| StorageError::Corrupt { what: "message", detail: format!("{why:?}") })?;
         let key = MessageKey { target, source: commit.entity.clone(), commit: commit.id, place: 0 };
         commit.sent.push(Message { key, hops: 1, answers, record });
         Ok(commit)
     }
 
-    fn apply(&mut self, commit: &Commit, beside: Beside) -> Result<u64, StorageError> {
-        self.apply_bytes(commit.encode()?, beside)
+    fn apply(&mut self, commit: &Commit, extra: ExtraWrites) -> Result<u64, StorageError> {
+        self.apply_bytes(commit.encode()?, extra)
     }
 
-    fn apply_bytes(&mut self, data: Bytes, mut beside: Beside) -> Result<u64, StorageError> {
-        beside.batch.put(Cf::Log, disk::SAVED.to_vec(), disk::encode(&self.saved)?);
-        *self.recorder.beside.lock() = beside;
-        let index = self.state.mark().index + 1;
+    fn apply_bytes(&mut self, data: Bytes, mut extra: ExtraWrites) -> Result<u64, StorageError> {
+        extra.batch.put(Cf::Log, disk::SAVED.to_vec(), disk::encode(&self.saved)?);
+        *self.recorder.extra.lock() = extra;
+        let index = self.state.position().index + 1;
         let slice =
             self.state.apply(&[LogEntry { index, term: self.term, kind: EntryKind::Normal, data }], index)?;
         for applied in &slice.entries {
@@ -401,7 +403,7 @@ impl Office {
                     detail: format!("{applied:?} came to nothing"),
                 });
             }
-            self.messages.extend(applied.sent.iter().filter(|sent| is_near(&sent.key)).cloned());
+            self.messages.extend(applied.sent.iter().filter(|sent| is_local(&sent.key)).cloned());
         }
         self.unpublished.push(Arc::new(slice));
         Ok(index)
@@ -421,6 +423,6 @@ impl Office {
 
 /// Returns true if the message is delivered within the office. Any other travels to the cluster in a journal
 /// entry.
-fn is_near(key: &MessageKey) -> bool {
+fn is_local(key: &MessageKey) -> bool {
     matches!((key.source.kind(), key.target.kind()), ("case" | "outpost", "queue") | ("queue", "case"))
 }

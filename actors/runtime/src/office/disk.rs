@@ -9,7 +9,7 @@
 //! | `u family key` | the key's value before it was changed offline: `0` if absent, or `1` and the value |
 //! | `n space key` | an application record ([`Notes`]) |
 
-use super::wire::{self, Place};
+use super::wire::{self, ReplicaPosition};
 use crate::codec::CodecError;
 use bincode::Options;
 use bytes::Bytes;
@@ -30,7 +30,7 @@ pub(super) const UNDO: u8 = b'u';
 const NOTE: u8 = b'n';
 /// The format byte that starts [`Saved`] and each pending frame. A new format gets a new number, and old ones
 /// stay readable.
-const FORM: u8 = 1;
+const FORMAT: u8 = 1;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(super) enum Phase {
@@ -38,7 +38,8 @@ pub(super) enum Phase {
     #[default]
     Linked,
     /// The office is offline, and the entities include its local decisions.
-    Alone,
+    #[serde(rename = "Alone")]
+    Offline,
     /// The entities are being brought back to `Linked`. A restart completes the transition.
     Swapping,
 }
@@ -48,16 +49,17 @@ pub(super) enum Phase {
 pub(super) struct Saved {
     pub phase: Phase,
     /// The position up to which frames have been fetched. `pending` is the number of the next pending frame.
-    pub place: Option<Place>,
+    pub place: Option<ReplicaPosition>,
     pub pending: u64,
     /// The cluster index that the entities reflect, or `None` if the replica is incomplete.
     pub copied: Option<u64>,
     /// The cluster's generation and feature level, as of the last frame fetched.
     pub origin: u64,
     pub level: u32,
-    /// The cluster's time at the last contact. `alone_ms` is its value when the office went offline.
+    /// The cluster's time at the last contact. `offline_since_ms` is its value when the office went offline.
     pub heard_ms: i64,
-    pub alone_ms: i64,
+    #[serde(rename = "alone_ms")]
+    pub offline_since_ms: i64,
     /// The cluster's clock minus this server's clock, at the last contact.
     pub offset_ms: i64,
     /// The timestamp of the last journal entry.
@@ -65,7 +67,8 @@ pub(super) struct Saved {
     /// The sequence number of the last journal entry written. The next two fields hold those of the last
     /// entry synced and the last removed.
     pub written: u64,
-    pub told: u64,
+    #[serde(rename = "told")]
+    pub synced: u64,
     pub removed: u64,
     /// The running count of journal entries that are user actions on a case or the queue.
     pub things: u64,
@@ -80,12 +83,12 @@ pub(super) fn key(prefix: u8, number: u64) -> Vec<u8> {
     [&[prefix][..], &number.to_be_bytes()].concat()
 }
 
-pub(super) fn damaged(error: &CodecError) -> StorageError {
+pub(super) fn corrupt(error: &CodecError) -> StorageError {
     StorageError::Corrupt { what: "office's store", detail: error.to_string() }
 }
 
 pub(super) fn encode(value: &impl Serialize) -> Result<Vec<u8>, StorageError> {
-    let mut bytes = vec![FORM];
+    let mut bytes = vec![FORMAT];
     let written = wire::plain().serialize_into(&mut bytes, value);
     written.map_err(|error| StorageError::Corrupt { what: "office's store", detail: error.to_string() })?;
     Ok(bytes)
@@ -93,7 +96,7 @@ pub(super) fn encode(value: &impl Serialize) -> Result<Vec<u8>, StorageError> {
 
 pub(super) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, StorageError> {
     match bytes.split_first() {
-        Some((&FORM, rest)) => wire::read(rest).map_err(|error| damaged(&error)),
+        Some((&FORMAT, rest)) => wire::read(rest).map_err(|error| corrupt(&error)),
         other => Err(StorageError::Newer { kind: 0, version: other.map_or(0, |(form, _)| u16::from(*form)) }),
     }
 }
@@ -145,16 +148,16 @@ impl Notes {
 
 /// Extra writes to add atomically to apply's next batch.
 #[derive(Default)]
-pub(super) struct Beside {
+pub(super) struct ExtraWrites {
     pub batch: Batch,
     /// True if the batch's entity changes need undo records, so that they can be reverted after reconnection.
-    pub undone: bool,
+    pub undoable: bool,
 }
 
 /// An engine wrapper for apply that writes a commit, its journal entry and its undo records in one batch.
 pub(super) struct Recorder {
     pub inner: Arc<dyn Engine>,
-    pub beside: Mutex<Beside>,
+    pub extra: Mutex<ExtraWrites>,
 }
 
 impl Read for Recorder {
@@ -171,9 +174,9 @@ impl Read for Recorder {
 
 impl Engine for Recorder {
     fn write(&self, batch: Batch, sync: Sync) -> Result<(), StorageError> {
-        let Beside { batch: mut all, undone } = std::mem::take(&mut *self.beside.lock());
+        let ExtraWrites { batch: mut all, undoable } = std::mem::take(&mut *self.extra.lock());
         let before = self.inner.view();
-        for op in batch.ops.iter().filter(|_| undone) {
+        for op in batch.ops.iter().filter(|_| undoable) {
             let (BatchOp::Put(cf, key, _) | BatchOp::Delete(cf, key)) = op else { continue };
             // The other column families and the journal index need no undo records, because undo clears them.
             if *cf == Cf::Entity || (*cf == Cf::Row && !key.starts_with(&keys::TABLE_RESERVED.to_be_bytes()))

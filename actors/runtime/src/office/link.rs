@@ -7,12 +7,12 @@
 use super::{
     Now, Office,
     disk::{self, JOURNAL, PENDING, Phase},
-    wire::{Ask, Frame, Said, Standing},
+    wire::{Frame, SyncRequest, SyncResponse, SyncStatus},
 };
 use crate::codec;
 use okno_domain::{
     level,
-    office_sync::{ALONE_MAX_MS, ENTRIES_MAX, Entry, Keeping, Telling, Verdict},
+    office_sync::{ENTRIES_MAX, Entry, HallOwner, OFFLINE_MAX_MS, PassStatus, SyncBatch},
     time::{HOUR_MS, MINUTE_MS},
 };
 use okno_storage::{
@@ -35,9 +35,9 @@ pub const LEASE_MS: u64 = 5_000;
 const HOLD_MS: u64 = 5_000;
 /// The maximum number of unsynced entries at which the office starts to hold calls for a reconnection. They
 /// fit in one sync batch.
-const LAST_ENTRIES: u64 = 64;
+const FINAL_BATCH_ENTRIES: u64 = 64;
 /// The size limit of a sync batch, in bytes.
-const TELLING_BYTES: usize = 64 * 1024;
+const SYNC_BATCH_BYTES: usize = 64 * 1024;
 /// Clocks that differ by less than this count as equal, because the difference includes the response's
 /// transit time.
 const SAME_TIME_MS: i64 = 2_000;
@@ -47,13 +47,13 @@ const SAME_TIME_MS: i64 = 2_000;
 pub enum Route {
     Cluster,
     /// The office is offline, and its local services handle the call.
-    Here,
+    Local,
     /// A reconnection is in progress, so retry shortly. It takes a few round trips and at most five seconds.
     Wait,
     /// The call is rejected, because this is not the office's active server.
     Fenced,
     /// The call is rejected, because there has been no contact with the cluster for ten days.
-    TooLong,
+    OfflineTooLong,
 }
 
 /// The status of an office server, for its web pages and metrics.
@@ -61,9 +61,9 @@ pub enum Route {
 pub struct Status {
     pub route: Route,
     /// The time at which the office went offline, in Unix milliseconds, or `None` if it is online.
-    pub alone_since_ms: Option<i64>,
+    pub offline_since_ms: Option<i64>,
     /// True if the cluster has responded within [`SILENT_MS`].
-    pub line_up: bool,
+    pub link_up: bool,
     /// True if the replica is complete, so that the office can work offline.
     pub ready: bool,
     /// True if the cluster writes formats that this program cannot read. Until it is upgraded, the office
@@ -71,8 +71,8 @@ pub struct Status {
     pub outdated: bool,
     /// The number of journal entries not yet synced. `things` counts those that are user actions on a case or
     /// the queue.
-    pub untold: u64,
-    pub things: u64,
+    pub unsynced: u64,
+    pub actions: u64,
     /// The number of unused case numbers in the office's blocks.
     pub numbers: u64,
     /// The number of open tasks, as last reported by the cluster.
@@ -81,30 +81,30 @@ pub struct Status {
 
 /// The in-memory state of the link. It is lost on restart.
 #[derive(Debug, Default)]
-pub(super) struct Line {
+pub(super) struct Link {
     /// The monotonic time of the last valid response or received bytes; initially the start time.
     alive_ms: u64,
-    standing: Option<Standing>,
+    sync_status: Option<SyncStatus>,
     attached: bool,
     /// True if the last frame had caught up with the cluster and no long sync has followed it.
-    level: bool,
+    caught_up: bool,
     /// True if the last sync request made no progress.
     stalled: bool,
-    telling: bool,
+    syncing: bool,
     /// Calls are held until this time while a reconnection completes.
     held_until_ms: Option<u64>,
     /// No reconnection is attempted before this time.
-    rests_until_ms: u64,
+    retry_at_ms: u64,
     /// The last timestamp issued, and the monotonic time at which it was issued.
     stamped: Option<(i64, u64)>,
-    /// The cluster's time when the state was last saved. `tidied_ms` is its time at the last cleanup.
-    noted_ms: i64,
-    tidied_ms: i64,
+    /// The cluster's time when the state was last saved. `cleaned_ms` is its time at the last cleanup.
+    saved_ms: i64,
+    cleaned_ms: i64,
 }
 
-impl Line {
+impl Link {
     pub fn new(now: Now) -> Self {
-        Self { alive_ms: now.steady_ms, ..Self::default() }
+        Self { alive_ms: now.monotonic_ms, ..Self::default() }
     }
 }
 
@@ -113,17 +113,17 @@ impl Office {
     pub fn route(&self, now: Now) -> Route {
         match self.saved.phase {
             _ if self.saved.fenced => Route::Fenced,
-            _ if self.line.held_until_ms.is_some_and(|until_ms| now.steady_ms < until_ms) => Route::Wait,
-            Phase::Alone if self.time(now) - self.saved.heard_ms > ALONE_MAX_MS => Route::TooLong,
-            Phase::Alone => Route::Here,
+            _ if self.link.held_until_ms.is_some_and(|until_ms| now.monotonic_ms < until_ms) => Route::Wait,
+            Phase::Offline if self.time(now) - self.saved.heard_ms > OFFLINE_MAX_MS => Route::OfflineTooLong,
+            Phase::Offline => Route::Local,
             Phase::Linked | Phase::Swapping => Route::Cluster,
         }
     }
 
     /// Returns true if a response that the cluster gave at `index` may be passed on to the client. A client
     /// must never see a result that the replica would lack if the link failed now. If the route becomes
-    /// [`Route::Here`] first, repeat the call locally.
-    pub fn has_copied(&self, index: u64) -> bool {
+    /// [`Route::Local`] first, repeat the call locally.
+    pub fn has_replicated(&self, index: u64) -> bool {
         let index = if mutants::is(Mutant::AnswerBeforeCopy) { 0 } else { index };
         self.saved.phase == Phase::Linked && self.saved.copied.is_none_or(|copied| copied >= index)
     }
@@ -137,181 +137,183 @@ impl Office {
     pub fn status(&self, now: Now) -> Result<Status, StorageError> {
         let saved = &self.saved;
         let before =
-            if saved.told < saved.written { self.things_before(saved.told + 1)? } else { saved.things };
+            if saved.synced < saved.written { self.actions_before(saved.synced + 1)? } else { saved.things };
         Ok(Status {
             route: self.route(now),
-            alone_since_ms: (saved.phase == Phase::Alone).then_some(saved.alone_ms),
-            line_up: self.line.standing.is_some() && !self.is_silent(now),
+            offline_since_ms: (saved.phase == Phase::Offline).then_some(saved.offline_since_ms),
+            link_up: self.link.sync_status.is_some() && !self.is_silent(now),
             ready: self.is_ready(),
             outdated: self.is_outdated(),
-            untold: saved.written - saved.told,
-            things: saved.things - before,
+            unsynced: saved.written - saved.synced,
+            actions: saved.things - before,
             numbers: self.free_numbers().map(|(_, places)| places.end - places.start).sum(),
-            tasks_open: self.line.standing.as_ref().map_or(0, |standing| standing.tasks_open),
+            tasks_open: self.link.sync_status.as_ref().map_or(0, |sync_status| sync_status.tasks_open),
         })
     }
 
     /// Advances time: goes offline if the link has timed out, and fires timers. Call it about every 100 ms.
     pub fn tick(&mut self, now: Now) -> Result<(), StorageError> {
         let silent = self.is_silent(now);
-        if self.line.held_until_ms.take_if(|until_ms| silent || now.steady_ms >= *until_ms).is_some() {
-            self.line.rests_until_ms = if silent { 0 } else { now.steady_ms + HOLD_MS };
+        if self.link.held_until_ms.take_if(|until_ms| silent || now.monotonic_ms >= *until_ms).is_some() {
+            self.link.retry_at_ms = if silent { 0 } else { now.monotonic_ms + HOLD_MS };
         }
-        self.line.level &= !silent;
+        self.link.caught_up &= !silent;
         if silent && self.saved.phase == Phase::Linked && self.saved.copied.is_some() {
-            self.go_alone(now)?;
+            self.go_offline(now)?;
         }
-        if self.route(now) == Route::Here { self.fire(now) } else { Ok(()) }
+        if self.route(now) == Route::Local { self.fire(now) } else { Ok(()) }
     }
 
     /// Records that response bytes are arriving, so that a long response on a slow link does not count as
     /// silence.
-    pub fn hears(&mut self, now: Now) {
-        self.line.alive_ms = now.steady_ms;
+    pub fn on_bytes(&mut self, now: Now) {
+        self.link.alive_ms = now.monotonic_ms;
     }
 
-    /// Returns the next encoded request to the cluster. Pass its response to [`Office::heard`], or call this
+    /// Returns the next encoded request to the cluster. Pass its response to [`Office::on_response`], or call this
     /// again if none arrives. Wait a second first if the route is [`Route::Fenced`] and all entries are
     /// synced.
-    pub fn ask(&mut self, now: Now) -> Result<bytes::Bytes, StorageError> {
-        let ask = self.choose(now)?;
-        self.line.telling = matches!(ask, Ask::Tell(_));
-        let encoded = ask.encode(self.saved.level.max(level::OFFICES));
+    pub fn next_request(&mut self, now: Now) -> Result<bytes::Bytes, StorageError> {
+        let next_request = self.choose_request(now)?;
+        self.link.syncing = matches!(next_request, SyncRequest::Push(_));
+        let encoded = next_request.encode(self.saved.level.max(level::OFFICES));
         encoded.ok_or_else(|| StorageError::Corrupt {
             what: "office's journal",
             detail: "an entry cannot be told".into(),
         })
     }
 
-    fn choose(&mut self, now: Now) -> Result<Ask, StorageError> {
+    fn choose_request(&mut self, now: Now) -> Result<SyncRequest, StorageError> {
         let pass = self.pass.clone();
-        let Some(standing) = self.line.standing.as_ref().filter(|_| self.line.attached) else {
-            return Ok(Ask::Attach { pass, written: Some(self.saved.written) });
+        let Some(sync_status) = self.link.sync_status.as_ref().filter(|_| self.link.attached) else {
+            return Ok(SyncRequest::Attach { pass, written: Some(self.saved.written) });
         };
-        let (in_charge, keeping) = (standing.verdict == Verdict::InCharge, standing.keeping);
-        let untold = self.saved.written - self.saved.told;
-        let apart = self.saved.phase == Phase::Alone || keeping != Keeping::Cluster;
-        let near = in_charge && self.line.level && untold <= LAST_ENTRIES && !self.line.stalled;
-        if apart && near && now.steady_ms >= self.line.rests_until_ms {
-            self.line.held_until_ms.get_or_insert(now.steady_ms + HOLD_MS);
+        let (in_charge, hall_owner) = (sync_status.verdict == PassStatus::InCharge, sync_status.keeping);
+        let unsynced = self.saved.written - self.saved.synced;
+        let diverged = self.saved.phase == Phase::Offline || hall_owner != HallOwner::Cluster;
+        let near = in_charge && self.link.caught_up && unsynced <= FINAL_BATCH_ENTRIES && !self.link.stalled;
+        if diverged && near && now.monotonic_ms >= self.link.retry_at_ms {
+            self.link.held_until_ms.get_or_insert(now.monotonic_ms + HOLD_MS);
         }
-        let held = self.line.held_until_ms.is_some();
+        let held = self.link.held_until_ms.is_some();
         let due = if held {
-            untold > 0 || keeping == Keeping::Office
+            unsynced > 0 || hall_owner == HallOwner::Office
         } else {
-            untold > 0 && (untold > LAST_ENTRIES || self.line.level || !in_charge)
+            unsynced > 0 && (unsynced > FINAL_BATCH_ENTRIES || self.link.caught_up || !in_charge)
         };
-        if due && !std::mem::take(&mut self.line.stalled) {
-            let entries = self.untold()?;
-            let last = held && entries.len() as u64 == untold;
-            self.line.level &= untold <= LAST_ENTRIES;
-            let (oldest, numbers_below) = (self.saved.told == self.saved.removed, self.saved.number);
-            return Ok(Ask::Tell(Box::new(Telling { pass, entries, oldest, numbers_below, last })));
+        if due && !std::mem::take(&mut self.link.stalled) {
+            let entries = self.unsynced()?;
+            let last = held && entries.len() as u64 == unsynced;
+            self.link.caught_up &= unsynced <= FINAL_BATCH_ENTRIES;
+            let (oldest, numbers_below) = (self.saved.synced == self.saved.removed, self.saved.number);
+            return Ok(SyncRequest::Push(Box::new(SyncBatch { pass, entries, oldest, numbers_below, last })));
         }
-        self.line.stalled = false;
+        self.link.stalled = false;
         let place = self.saved.place.clone();
-        Ok(Ask::Pull { pass, place, wait: !held && (self.line.level || !apart) })
+        Ok(SyncRequest::Pull { pass, place, wait: !held && (self.link.caught_up || !diverged) })
     }
 
     /// Processes the response to the last request.
-    pub fn heard(
+    pub fn on_response(
         &mut self,
-        Said { mut standing, mut frame, .. }: Said,
+        SyncResponse { standing: mut sync_status, mut frame, .. }: SyncResponse,
         now: Now,
     ) -> Result<(), StorageError> {
-        let newer = |known: &Standing| (known.origin, known.index) > (standing.origin, standing.index);
-        if self.line.standing.as_ref().is_some_and(newer) {
+        let newer =
+            |known: &SyncStatus| (known.origin, known.index) > (sync_status.origin, sync_status.index);
+        if self.link.sync_status.as_ref().is_some_and(newer) {
             // The response comes from a lagging node.
             return Ok(());
         }
-        if standing.verdict == Verdict::InCharge
-            && standing.told.is_some_and(|told| told > self.saved.written)
+        if sync_status.verdict == PassStatus::InCharge
+            && sync_status.synced.is_some_and(|synced| synced > self.saved.written)
         {
             // This server was restored from an old image and kept its start id. Its next entries would be
             // mistaken for synced ones.
-            (standing.verdict, frame) = (Verdict::Fenced, None);
+            (sync_status.verdict, frame) = (PassStatus::Fenced, None);
         }
         let before = self.saved.clone();
-        self.hears(now);
-        self.line.attached = matches!(standing.verdict, Verdict::InCharge | Verdict::Admitted);
-        if standing.verdict != Verdict::Unattached {
-            self.saved.fenced = standing.verdict != Verdict::InCharge;
+        self.on_bytes(now);
+        self.link.attached = matches!(sync_status.verdict, PassStatus::InCharge | PassStatus::Admitted);
+        if sync_status.verdict != PassStatus::Unattached {
+            self.saved.fenced = sync_status.verdict != PassStatus::InCharge;
         }
-        if self.line.attached {
-            self.take_standing(&standing, now);
+        if self.link.attached {
+            self.apply_status(&sync_status, now);
         }
-        self.line.stalled =
-            self.line.telling && self.saved.told == before.told && self.saved.told < self.saved.written;
-        let (keeping, in_charge) = (standing.keeping, standing.verdict == Verdict::InCharge);
-        self.line.standing = Some(standing);
+        self.link.stalled =
+            self.link.syncing && self.saved.synced == before.synced && self.saved.synced < self.saved.written;
+        let (hall_owner, in_charge) = (sync_status.keeping, sync_status.verdict == PassStatus::InCharge);
+        self.link.sync_status = Some(sync_status);
         let saved = &self.saved;
         let changed =
-            (saved.fenced, saved.told, &saved.blocks) != (before.fenced, before.told, &before.blocks);
-        if changed || saved.heard_ms.abs_diff(self.line.noted_ms) >= MINUTE_MS.unsigned_abs() {
-            self.line.noted_ms = saved.heard_ms;
+            (saved.fenced, saved.synced, &saved.blocks) != (before.fenced, before.synced, &before.blocks);
+        if changed || saved.heard_ms.abs_diff(self.link.saved_ms) >= MINUTE_MS.unsigned_abs() {
+            self.link.saved_ms = saved.heard_ms;
             self.save(Batch::default(), Sync::Yes)?;
         }
         if in_charge
-            && self.saved.told < self.saved.written
+            && self.saved.synced < self.saved.written
             && self.saved.phase == Phase::Linked
             && self.saved.copied.is_some()
         {
             // The cluster was restored from a backup and lacks entries that had been synced.
-            self.go_alone(now)?;
+            self.go_offline(now)?;
         }
         match frame {
-            Some(frame) => self.take_frame(&frame, keeping),
+            Some(frame) => self.apply_frame(&frame, hall_owner),
             None => Ok(()),
         }
     }
 
-    fn take_standing(&mut self, standing: &Standing, now: Now) {
+    fn apply_status(&mut self, sync_status: &SyncStatus, now: Now) {
         let counted_ms = self.counted(now).unwrap_or(0);
         let saved = &mut self.saved;
-        let offset_ms = standing.now_ms - now.wall_ms;
+        let offset_ms = sync_status.now_ms - now.wall_ms;
         saved.offset_ms = if offset_ms.abs() < SAME_TIME_MS { 0 } else { offset_ms };
-        saved.heard_ms = standing.now_ms;
-        if saved.stamp_ms.max(counted_ms) > standing.now_ms + MINUTE_MS {
+        saved.heard_ms = sync_status.now_ms;
+        if saved.stamp_ms.max(counted_ms) > sync_status.now_ms + MINUTE_MS {
             // This server's clock had run ahead.
-            (saved.stamp_ms, self.line.stamped) = (standing.now_ms, None);
+            (saved.stamp_ms, self.link.stamped) = (sync_status.now_ms, None);
         }
-        saved.told = standing.told.map_or(saved.told, |told| told.clamp(saved.removed, saved.written));
-        if standing.verdict == Verdict::InCharge {
-            saved.blocks.clone_from(&standing.blocks);
+        saved.synced =
+            sync_status.synced.map_or(saved.synced, |synced| synced.clamp(saved.removed, saved.written));
+        if sync_status.verdict == PassStatus::InCharge {
+            saved.blocks.clone_from(&sync_status.blocks);
             saved.blocks.sort_by_key(|block| (block.series, block.from));
         }
-        if standing.level <= okno_storage::level::known() {
-            saved.level = standing.level;
+        if sync_status.level <= okno_storage::level::known() {
+            saved.level = sync_status.level;
         }
     }
 
-    fn take_frame(&mut self, frame: &Frame, keeping: Keeping) -> Result<(), StorageError> {
+    fn apply_frame(&mut self, frame: &Frame, hall_owner: HallOwner) -> Result<(), StorageError> {
         let outdated = self.is_outdated();
         if !outdated {
-            self.keep(frame)?;
+            self.store_frame(frame)?;
         } else if self.saved.phase == Phase::Linked {
             // Advance the position anyway, so that the share is not fetched repeatedly. An upgraded program
             // starts from scratch.
-            self.forget_copy()?;
+            self.drop_replica()?;
             self.saved.place = Some(frame.place.clone());
         }
-        self.line.level = frame.level || outdated;
-        let told = self.saved.told == self.saved.written && keeping == Keeping::Cluster;
-        let reunited = self.line.level && told && self.line.held_until_ms.take().is_some();
+        self.link.caught_up = frame.level || outdated;
+        let synced = self.saved.synced == self.saved.written && hall_owner == HallOwner::Cluster;
+        let reconnected = self.link.caught_up && synced && self.link.held_until_ms.take().is_some();
         if outdated {
-            return if reunited { self.forget_copy() } else { Ok(()) };
+            return if reconnected { self.drop_replica() } else { Ok(()) };
         }
-        if reunited || (frame.level && self.saved.phase == Phase::Linked) {
+        if reconnected || (frame.level && self.saved.phase == Phase::Linked) {
             self.swap()?;
-            if self.saved.heard_ms - self.line.tidied_ms >= HOUR_MS {
-                self.line.tidied_ms = self.saved.heard_ms;
-                self.tidy(self.saved.heard_ms)?;
+            if self.saved.heard_ms - self.link.cleaned_ms >= HOUR_MS {
+                self.link.cleaned_ms = self.saved.heard_ms;
+                self.clean_up(self.saved.heard_ms)?;
             }
         }
         Ok(())
     }
 
-    fn forget_copy(&mut self) -> Result<(), StorageError> {
+    fn drop_replica(&mut self) -> Result<(), StorageError> {
         if self.saved.copied.is_none() && self.saved.origin == 0 {
             return Ok(());
         }
@@ -323,11 +325,14 @@ impl Office {
     }
 
     fn is_outdated(&self) -> bool {
-        self.line.standing.as_ref().is_some_and(|standing| standing.level > okno_storage::level::known())
+        self.link
+            .sync_status
+            .as_ref()
+            .is_some_and(|sync_status| sync_status.level > okno_storage::level::known())
     }
 
     const fn is_silent(&self, now: Now) -> bool {
-        now.steady_ms.saturating_sub(self.line.alive_ms) >= SILENT_MS
+        now.monotonic_ms.saturating_sub(self.link.alive_ms) >= SILENT_MS
     }
 
     /// Estimates the cluster's time, in Unix milliseconds. The estimate keeps advancing even if the server's
@@ -336,28 +341,28 @@ impl Office {
         let clock_ms = now.wall_ms + self.offset(now);
         let floor_ms = self.saved.stamp_ms.max(self.saved.heard_ms);
         // Use the monotonic estimate only if it is clearly ahead, because a host's two clocks drift slightly.
-        let steady_ms = self.counted(now).filter(|steady_ms| *steady_ms > clock_ms + SAME_TIME_MS);
-        steady_ms.unwrap_or(clock_ms).max(floor_ms)
+        let monotonic_ms = self.counted(now).filter(|monotonic_ms| *monotonic_ms > clock_ms + SAME_TIME_MS);
+        monotonic_ms.unwrap_or(clock_ms).max(floor_ms)
     }
 
     /// Returns the last timestamp plus the monotonic time elapsed since.
     fn counted(&self, now: Now) -> Option<i64> {
-        let (stamp_ms, steady_ms) = self.line.stamped?;
-        Some(stamp_ms.saturating_add_unsigned(now.steady_ms.saturating_sub(steady_ms)))
+        let (stamp_ms, monotonic_ms) = self.link.stamped?;
+        Some(stamp_ms.saturating_add_unsigned(now.monotonic_ms.saturating_sub(monotonic_ms)))
     }
 
     /// Returns the correction to add to the server's clock. It becomes 0 once somebody has corrected a wrong
     /// clock.
     fn offset(&self, now: Now) -> i64 {
         let near = |counted_ms: i64| counted_ms.abs_diff(now.wall_ms) < MINUTE_MS.unsigned_abs();
-        let set_right = self.saved.offset_ms.abs() > 2 * MINUTE_MS && self.counted(now).is_some_and(near);
-        if set_right { 0 } else { self.saved.offset_ms }
+        let corrected = self.saved.offset_ms.abs() > 2 * MINUTE_MS && self.counted(now).is_some_and(near);
+        if corrected { 0 } else { self.saved.offset_ms }
     }
 
     pub(super) fn stamp(&mut self, now: Now) -> i64 {
         self.saved.offset_ms = self.offset(now);
         let stamp_ms = self.time(now);
-        self.line.stamped = Some((stamp_ms, now.steady_ms));
+        self.link.stamped = Some((stamp_ms, now.monotonic_ms));
         stamp_ms
     }
 
@@ -365,21 +370,21 @@ impl Office {
     pub(super) fn entry(&self, sequence: u64) -> Result<Option<(usize, Entry)>, StorageError> {
         let Some(row) = self.engine.get(Cf::Log, &disk::key(JOURNAL, sequence))? else { return Ok(None) };
         let entry =
-            codec::decode_wire(row.get(8..).unwrap_or_default()).map_err(|error| disk::damaged(&error))?;
+            codec::decode_wire(row.get(8..).unwrap_or_default()).map_err(|error| disk::corrupt(&error))?;
         Ok(Some((row.len(), entry)))
     }
 
     /// Returns the next batch of unsynced journal entries.
-    pub fn untold(&self) -> Result<Vec<Arc<Entry>>, StorageError> {
+    pub fn unsynced(&self) -> Result<Vec<Arc<Entry>>, StorageError> {
         let (mut entries, mut bytes) = (Vec::new(), 0);
-        for sequence in (self.saved.told + 1..=self.saved.written).take(ENTRIES_MAX) {
+        for sequence in (self.saved.synced + 1..=self.saved.written).take(ENTRIES_MAX) {
             let missing = || StorageError::Corrupt {
                 what: "office's journal",
                 detail: format!("entry {sequence} is missing"),
             };
             let (size, entry) = self.entry(sequence)?.ok_or_else(missing)?;
             bytes += size;
-            if bytes > TELLING_BYTES && !entries.is_empty() {
+            if bytes > SYNC_BATCH_BYTES && !entries.is_empty() {
                 break;
             }
             entries.push(Arc::new(entry));
@@ -388,10 +393,10 @@ impl Office {
     }
 
     /// Returns the running count of user actions before the entry `sequence`.
-    fn things_before(&self, sequence: u64) -> Result<u64, StorageError> {
+    fn actions_before(&self, sequence: u64) -> Result<u64, StorageError> {
         let row = self.engine.get(Cf::Log, &disk::key(JOURNAL, sequence.max(self.saved.removed + 2) - 1))?;
         let counted =
-            row.as_ref().and_then(|row| row.first_chunk()).map_or(0, |things| u64::from_be_bytes(*things));
+            row.as_ref().and_then(|row| row.first_chunk()).map_or(0, |actions| u64::from_be_bytes(*actions));
         Ok(if sequence == 1 { 0 } else { counted })
     }
 }

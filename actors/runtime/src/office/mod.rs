@@ -4,7 +4,7 @@
 //!
 //! - `wire`: the sync protocol. `share`: its cluster side. `ledger`: the leader's office leases. `office_sync`:
 //!   a node's reads of the sync state.
-//! - `line`: the link's lease, the next request, and call routing. `replica`: the office's replica.
+//! - `link`: the link's lease, the next request, and call routing. `replica`: the office's replica.
 //! - `decide`: offline decisions and the journal. `disk`: the stored data.
 //!
 //! Invariants:
@@ -26,10 +26,12 @@ mod share;
 mod wire;
 
 pub use disk::Notes;
-pub use ledger::{Heard, Ledger};
+pub use ledger::{Contact, Ledger};
 pub use link::{LEASE_MS, PULL_WAIT_MS, Route, SILENT_MS, Status};
 pub use share::{CLOSED, Owners, Source};
-pub use wire::{Ask, Asked, Filling, Frame, Place, SAID_BYTES_MAX, Said, Standing};
+pub use wire::{
+    Asked, Frame, InitialFetch, RESPONSE_BYTES_MAX, ReplicaPosition, SyncRequest, SyncResponse, SyncStatus,
+};
 
 use crate::{
     cell::{Cell, CellEnv},
@@ -59,7 +61,7 @@ use std::{
 use tokio::sync::broadcast;
 
 /// The entity kinds whose offline decisions are synced to the cluster.
-const DECIDED: [Kind; 4] = [Kind::Case, Kind::Queue, Kind::Draft, Kind::Account];
+const SYNCED_KINDS: [Kind; 4] = [Kind::Case, Kind::Queue, Kind::Draft, Kind::Account];
 /// The number of slices that a watcher may lag before it has to read the journal.
 const WATCH_SLICES: usize = 256;
 
@@ -69,7 +71,7 @@ pub struct Now {
     /// Wall-clock time since the Unix epoch.
     pub wall_ms: i64,
     /// Monotonic time since an arbitrary origin.
-    pub steady_ms: u64,
+    pub monotonic_ms: u64,
 }
 
 /// The state machine of an office server: its replica, its offline journal and its link to the cluster. The
@@ -81,7 +83,7 @@ pub struct Office {
     recorder: Arc<Recorder>,
     state: StateStore,
     saved: Saved,
-    line: link::Line,
+    link: link::Link,
     env: CellEnv,
     /// The cluster's generation, used in offline decisions.
     generation: Arc<AtomicU64>,
@@ -91,7 +93,7 @@ pub struct Office {
     world_at: u64,
     queue: Option<Box<Cell<Queue>>>,
     /// True if the most recently used cell is invalid and must not be reused.
-    spoiled: bool,
+    needs_rebuild: bool,
     /// Outbox messages that are still to be delivered locally.
     messages: VecDeque<Message>,
     /// Slices that are applied but not yet synced to disk.
@@ -112,7 +114,7 @@ impl Office {
         if mutants::is(Mutant::ForgetNumberPlace) {
             saved.number = (0, 0);
         }
-        let recorder = Arc::new(Recorder { inner: Arc::clone(&engine), beside: Default::default() });
+        let recorder = Arc::new(Recorder { inner: Arc::clone(&engine), extra: Default::default() });
         let state =
             StateStore::open(recorder.clone(), Genesis { chain: [0; 32], conf_state: Default::default() })?;
         let generation = Arc::new(AtomicU64::new(saved.origin));
@@ -129,22 +131,22 @@ impl Office {
             pass,
             engine,
             recorder,
-            term: state.mark().term + 1,
+            term: state.position().term + 1,
             world_at: 0,
             state,
             saved,
-            line: link::Line::new(now),
+            link: link::Link::new(now),
             env,
             generation,
             queue: None,
-            spoiled: false,
+            needs_rebuild: false,
             messages: VecDeque::new(),
             unpublished: Vec::new(),
             watchers: broadcast::channel(WATCH_SLICES).0,
         };
         match opened.saved.phase {
             Phase::Linked => {}
-            Phase::Alone => opened.resume()?,
+            Phase::Offline => opened.resume()?,
             Phase::Swapping => opened.swap()?,
         }
         Ok(opened)

@@ -7,11 +7,11 @@
 use super::{
     Office,
     disk::{self, JOURNAL, PENDING, Phase, UNDO},
-    share::{BY_PARTS, CLOSED, OF_PEOPLE, body_of, is_own_person, kind_of},
+    share::{BY_PARTS, CLOSED, STAFF_KINDS, body_of, is_own_person, kind_of},
     wire::{Frame, Piece},
 };
 use crate::{
-    codec::{self, TIMERS_PART, What},
+    codec::{self, RecordKind, TIMERS_PART},
     load::{from_stored, unreadable},
     timers::REQUEST_ROWS_MS,
 };
@@ -28,22 +28,22 @@ use okno_storage::{
     engine::{Batch, Cf, Sync},
     error::StorageError,
     keys, share,
-    state::{AppliedMark, RememberedRequest, StoredEntity},
+    state::{AppliedPosition, RememberedRequest, StoredEntity},
 };
 
 /// The number of keys undone in one write. It bounds memory even after ten days offline.
-const UNDONE_AT_ONCE: usize = 4_096;
+const UNDO_BATCH: usize = 4_096;
 /// How long a closed case stays in the replica, so that its last documents can still be printed.
-const CLOSED_KEPT_MS: i64 = 2 * DAY_MS;
+const CLOSED_RETENTION_MS: i64 = 2 * DAY_MS;
 /// How long synced journal entries are retained, so that they can be sent again to a cluster restored from a
 /// backup.
-const TOLD_KEPT_MS: i64 = 7 * DAY_MS;
+const SYNCED_RETENTION_MS: i64 = 7 * DAY_MS;
 /// The maximum number of closed cases per state, and of journal entries, examined in one cleanup.
-const TIDIED_MAX: usize = 2_048;
+const CLEANUP_MAX: usize = 2_048;
 
 impl Office {
     /// Stores a frame as pending. The caller applies the pending frames once they have caught up.
-    pub(super) fn keep(&mut self, frame: &Frame) -> Result<(), StorageError> {
+    pub(super) fn store_frame(&mut self, frame: &Frame) -> Result<(), StorageError> {
         let mut batch = Batch::default();
         if frame.fresh {
             batch.delete_range(Cf::Log, vec![PENDING], vec![PENDING + 1]);
@@ -70,40 +70,40 @@ impl Office {
             self.saved.copied = index;
             return Ok(());
         }
-        let was_alone = self.saved.phase != Phase::Linked;
+        let was_offline = self.saved.phase != Phase::Linked;
         (self.saved.phase, self.queue) = (Phase::Swapping, None);
-        if was_alone {
+        if was_offline {
             self.undo()?;
         }
-        let (mut directory, mut catalogue) = (was_alone, false);
+        let (mut directory, mut catalogue) = (was_offline, false);
         while let Some((key, bytes)) = disk::rows(&*self.engine, &[PENDING], &[PENDING + 1], 1)?.pop() {
             let frame: Frame = disk::decode(&bytes)?;
             directory |= frame.pieces.iter().any(|piece| kind_of(&piece.entity) == Kind::Directory);
             catalogue |= frame.pieces.iter().any(|piece| kind_of(&piece.entity) == Kind::Catalogue);
             if frame.fresh {
-                self.save(emptied(), Sync::No)?;
+                self.save(clear_batch(), Sync::No)?;
             }
-            let mut batch = self.written(&frame)?;
+            let mut batch = self.frame_batch(&frame)?;
             batch.delete(Cf::Log, key);
             self.save(batch, Sync::No)?;
         }
         let mut batch = Batch::default();
         // Local indexes continue from the cluster's, so local decisions are newer than replicated data.
-        let mark = self.state.reader().view().mark()?;
-        let mark = AppliedMark {
+        let mark = self.state.reader().view().position()?;
+        let mark = AppliedPosition {
             index: mark.index.max(index.unwrap_or(0)) + 1,
             time_ms: self.saved.heard_ms,
             ..mark
         };
-        share::put_mark(&mut batch, &mark, self.saved.level)?;
+        share::put_position(&mut batch, &mark, self.saved.level)?;
         self.save(batch, Sync::No)?;
         self.world_at = mark.index;
         if directory || catalogue {
             // The catalogue and directory are also read while the link is up.
             self.env.worlds.require(self.world_at);
         }
-        let batch = if directory && index.is_some() { self.strangers()? } else { Batch::default() };
-        (self.saved.phase, self.saved.pending, self.saved.copied, self.saved.alone_ms) =
+        let batch = if directory && index.is_some() { self.remove_former_staff()? } else { Batch::default() };
+        (self.saved.phase, self.saved.pending, self.saved.copied, self.saved.offline_since_ms) =
             (Phase::Linked, 0, index, 0);
         self.save(batch, Sync::Yes)
     }
@@ -111,7 +111,7 @@ impl Office {
     fn undo(&mut self) -> Result<(), StorageError> {
         loop {
             let mut batch = Batch::default();
-            for (undo, held) in disk::rows(&*self.engine, &[UNDO], &[UNDO + 1], UNDONE_AT_ONCE)? {
+            for (undo, held) in disk::rows(&*self.engine, &[UNDO], &[UNDO + 1], UNDO_BATCH)? {
                 let cf = if undo[1] == Cf::Entity as u8 { Cf::Entity } else { Cf::Row };
                 match held.split_first() {
                     Some((1, value)) => batch.put(cf, undo[2..].to_vec(), value.to_vec()),
@@ -130,7 +130,7 @@ impl Office {
         }
     }
 
-    fn written(&self, frame: &Frame) -> Result<Batch, StorageError> {
+    fn frame_batch(&self, frame: &Frame) -> Result<Batch, StorageError> {
         let mut batch = Batch::default();
         for (at, piece) in frame.pieces.iter().enumerate() {
             // The rows to delete are read from the store, not the batch, so only the last full piece of an
@@ -192,9 +192,9 @@ impl Office {
     }
 
     /// Builds a batch that removes the accounts and signatories of people who no longer work at this office.
-    fn strangers(&self) -> Result<Batch, StorageError> {
+    fn remove_former_staff(&self) -> Result<Batch, StorageError> {
         let (world, mut batch) = (self.env.worlds.current()?, Batch::default());
-        for kind in OF_PEOPLE {
+        for kind in STAFF_KINDS {
             for entity in self.state.reader().view().entities(kind.name(), None, usize::MAX)? {
                 if !is_own_person(&world.directory, &self.office, &entity) {
                     self.remove(&entity, &mut batch)?;
@@ -215,24 +215,24 @@ impl Office {
     }
 
     /// Removes expired data: closed cases, old request records and journal entries that were synced long ago.
-    pub(super) fn tidy(&mut self, now_ms: i64) -> Result<(), StorageError> {
+    pub(super) fn clean_up(&mut self, now_ms: i64) -> Result<(), StorageError> {
         let (view, mut batch) = (self.state.reader().view(), Batch::default());
         for state in CLOSED {
             let (from, to) = ([state.number()], [state.number() + 1]);
-            for (_, entity) in view.rows(Table::CaseByState.number(), &from, &to, None, TIDIED_MAX)? {
+            for (_, entity) in view.rows(Table::CaseByState.number(), &from, &to, None, CLEANUP_MAX)? {
                 let Some((_, root)) = view.root(&entity)? else { continue };
-                let root: case::Root = codec::decode(What::Root(Kind::Case), &root)
+                let root: case::Root = codec::decode(RecordKind::Root(Kind::Case), &root)
                     .map_err(|error| unreadable(&entity, &error))?;
-                if root.changed_ms < now_ms - CLOSED_KEPT_MS {
+                if root.changed_ms < now_ms - CLOSED_RETENTION_MS {
                     self.remove(&entity, &mut batch)?;
                 }
             }
         }
         drop(view);
         batch.delete_range(Cf::Request, Vec::new(), keys::request_from(now_ms - REQUEST_ROWS_MS));
-        let last = self.saved.told.min(self.saved.removed + TIDIED_MAX as u64);
+        let last = self.saved.synced.min(self.saved.removed + CLEANUP_MAX as u64);
         if last > self.saved.removed
-            && self.entry(last)?.is_some_and(|(_, entry)| entry.at_ms < now_ms - TOLD_KEPT_MS)
+            && self.entry(last)?.is_some_and(|(_, entry)| entry.at_ms < now_ms - SYNCED_RETENTION_MS)
         {
             batch.delete_range(Cf::Log, vec![JOURNAL], disk::key(JOURNAL, last + 1));
             self.saved.removed = last;
@@ -242,10 +242,10 @@ impl Office {
 }
 
 /// Builds a batch that clears the replica. Files are retained, because the cluster may not have them yet.
-fn emptied() -> Batch {
-    let (mut batch, (files, behind)) = (Batch::default(), keys::kind_range(Kind::File.name()));
+fn clear_batch() -> Batch {
+    let (mut batch, (files, after_files)) = (Batch::default(), keys::kind_range(Kind::File.name()));
     batch.delete_range(Cf::Entity, Vec::new(), files);
-    batch.delete_range(Cf::Entity, behind, keys::END.to_vec());
+    batch.delete_range(Cf::Entity, after_files, keys::END.to_vec());
     for cf in [Cf::Row, Cf::Request] {
         batch.delete_range(cf, Vec::new(), keys::END.to_vec());
     }

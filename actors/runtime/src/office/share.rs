@@ -5,9 +5,11 @@
 //! Frames carry state, not events, so sending a change twice is harmless. For the same reason the initial
 //! fetch needs no snapshot: whatever changes during it is sent again from the journal.
 
-use super::wire::{Answered, Ask, Filling, Frame, Piece, Place, Said, Standing};
+use super::wire::{
+    Frame, InitialFetch, Piece, ReplicaPosition, StoredReply, SyncRequest, SyncResponse, SyncStatus,
+};
 use crate::{
-    codec::{self, TIMERS_PART, What},
+    codec::{self, RecordKind, TIMERS_PART},
     load::unreadable,
     query::Snapshot,
     work::entity_ref,
@@ -22,7 +24,7 @@ use okno_domain::{
     entity::{Entity, EntityRef, Kind},
     exchange::{BodyRef, Content, sha256},
     form,
-    office_sync::{Outpost, Verdict, has_account},
+    office_sync::{OfficeSync, PassStatus, has_account},
     rows::{self, Table},
     with_kind,
 };
@@ -42,13 +44,13 @@ const PART_BYTES: usize = 256;
 /// The number of parts of a large entity in one piece of the initial fetch.
 const PARTS_AT_ONCE: usize = 128;
 /// The maximum number of journal rows or entities scanned for one frame (some tens of milliseconds).
-const LOOKS_MAX: usize = 32_768;
+const SCANNED_MAX: usize = 32_768;
 const PAGE: usize = 512;
 /// The number of recent journal pages whose requests are sent with an initial fetch, as far as one frame
 /// allows. It covers about a minute in a busy region.
 const LAST_PAGES: usize = 16;
 /// A replica that lags by more entries than this is fetched from scratch, which is faster.
-const BEHIND_MAX: u64 = 4_000_000;
+const LAG_MAX: u64 = 4_000_000;
 /// The capacity of the case-to-office cache.
 const OWNERS_MAX: usize = 100_000;
 
@@ -67,7 +69,7 @@ const KINDS: [Kind; 8] = [
 ];
 /// The kinds that are replicated only for the office's own staff and devices. Signatories are needed because
 /// requests to authorities name the officer's СНИЛС.
-pub(super) const OF_PEOPLE: [Kind; 2] = [Kind::Account, Kind::Signatory];
+pub(super) const STAFF_KINDS: [Kind; 2] = [Kind::Account, Kind::Signatory];
 /// The case states in which an office has no further work to do.
 pub const CLOSED: [State; 4] = [State::Issued, State::Withdrawn, State::Unclaimed, State::Archived];
 
@@ -105,23 +107,23 @@ pub struct Source<'a> {
 
 impl Source<'_> {
     /// Loads the office's sync state without its tasks.
-    pub fn outpost(&self) -> Result<Outpost, StorageError> {
-        self.snapshot.outpost(self.office)
+    pub fn office_sync(&self) -> Result<OfficeSync, StorageError> {
+        self.snapshot.office_sync(self.office)
     }
 
     /// Builds the response to a request whose command has been applied on this node. A result other than
-    /// [`Verdict::InCharge`] is a refusal, so it may be sent only from a snapshot taken after a ReadIndex.
-    pub fn answer(&self, ask: &Ask) -> Result<Said, StorageError> {
-        let outpost = self.outpost()?;
-        let mut pass = ask.pass().clone();
-        if matches!(ask, Ask::Claim { .. }) {
-            let own = outpost.in_charge().filter(|machine| machine.proof == sha256(&pass.machine));
-            pass.generation = own.map_or(0, |machine| machine.generation);
+    /// [`PassStatus::InCharge`] is a refusal, so it may be sent only from a snapshot taken after a ReadIndex.
+    pub fn respond(&self, request: &SyncRequest) -> Result<SyncResponse, StorageError> {
+        let office_sync = self.office_sync()?;
+        let mut pass = request.pass().clone();
+        if matches!(request, SyncRequest::Claim { .. }) {
+            let own = office_sync.in_charge().filter(|server| server.proof == sha256(&pass.machine));
+            pass.generation = own.map_or(0, |server| server.generation);
         }
-        let verdict = outpost.judge(&pass);
-        let machine = outpost.machine(pass.generation).filter(|_| verdict != Verdict::Fenced);
-        let (root, in_charge) = (outpost.head(), verdict == Verdict::InCharge);
-        let standing = Standing {
+        let verdict = office_sync.check_pass(&pass);
+        let server = office_sync.server(pass.generation).filter(|_| verdict != PassStatus::Fenced);
+        let (root, in_charge) = (office_sync.head(), verdict == PassStatus::InCharge);
+        let status = SyncStatus {
             verdict,
             generation: pass.generation,
             origin: self.origin,
@@ -129,55 +131,67 @@ impl Source<'_> {
             level: self.view().level()?,
             // This node's clock may lag replicated time.
             now_ms: self.now_ms.max(self.snapshot.time_ms),
-            told: machine.filter(|machine| machine.follows(&pass)).map(|machine| machine.told),
+            synced: server.filter(|server| server.follows(&pass)).map(|server| server.told),
             keeping: root.keeping,
             blocks: if in_charge { root.blocks.clone() } else { Vec::new() },
             tasks_open: if in_charge { root.tasks_open } else { 0 },
         };
-        let mut said = Said { standing, frame: None, secret: None };
-        match (ask, machine.and_then(|machine| machine.secret.as_ref())) {
-            (Ask::Attach { written: None, .. }, Some(secret)) if verdict != Verdict::Unattached => {
-                said.secret = self.snapshot.body(secret)?.map(|secret| Content(secret.to_vec()));
+        let mut response = SyncResponse { standing: status, frame: None, secret: None };
+        match (request, server.and_then(|server| server.secret.as_ref())) {
+            (SyncRequest::Attach { written: None, .. }, Some(secret))
+                if verdict != PassStatus::Unattached =>
+            {
+                response.secret = self.snapshot.body(secret)?.map(|secret| Content(secret.to_vec()));
             }
-            (Ask::Pull { place, .. }, _) if in_charge => said.frame = Some(self.frame(place.as_ref())?),
+            (SyncRequest::Pull { place, .. }, _) if in_charge => {
+                response.frame = Some(self.frame(place.as_ref())?)
+            }
             _ => {}
         }
-        Ok(said)
+        Ok(response)
     }
 
     const fn view(&self) -> &StateView {
         &self.snapshot.view
     }
 
-    fn frame(&self, place: Option<&Place>) -> Result<Frame, StorageError> {
+    fn frame(&self, place: Option<&ReplicaPosition>) -> Result<Frame, StorageError> {
         let applied = self.snapshot.applied_index;
         let known = place
-            .filter(|place| place.origin == self.origin && applied.saturating_sub(place.index) <= BEHIND_MAX);
-        let first = || Place { origin: self.origin, index: applied, filling: Some(Filling::default()) };
+            .filter(|place| place.origin == self.origin && applied.saturating_sub(place.index) <= LAG_MAX);
+        let first = || ReplicaPosition {
+            origin: self.origin,
+            index: applied,
+            filling: Some(InitialFetch::default()),
+        };
         let place = known.cloned().unwrap_or_else(first);
         let frame =
             Frame { fresh: known.is_none(), pieces: Vec::new(), answered: Vec::new(), place, level: false };
-        let mut making = Making { frame, bytes: 0, looks: 0 };
-        if making.frame.fresh {
-            self.last_requests(&mut making)?;
+        let mut builder = FrameBuilder { frame, bytes: 0, scanned: 0 };
+        if builder.frame.fresh {
+            self.add_recent_requests(&mut builder)?;
         }
         // A node that lags behind the replica has nothing to send.
-        if making.frame.place.index <= applied {
-            while let Some(filling) = making.frame.place.filling.clone().filter(|_| making.has_room()) {
-                making.frame.place.filling = self.fill(filling, &mut making)?;
+        if builder.frame.place.index <= applied {
+            while let Some(fetch) = builder.frame.place.filling.clone().filter(|_| builder.has_room()) {
+                builder.frame.place.filling = self.fill(fetch, &mut builder)?;
             }
-            if making.frame.place.filling.is_none() {
-                self.follow(&mut making)?;
+            if builder.frame.place.filling.is_none() {
+                self.follow(&mut builder)?;
             }
         }
-        Ok(making.frame)
+        Ok(builder.frame)
     }
 
     /// Performs one step of the initial fetch. Returns the next position, or `None` when the fetch is
     /// complete.
-    fn fill(&self, at: Filling, making: &mut Making) -> Result<Option<Filling>, StorageError> {
-        making.looks += 16;
-        let next_stage = Filling { stage: at.stage + 1, ..Filling::default() };
+    fn fill(
+        &self,
+        at: InitialFetch,
+        builder: &mut FrameBuilder,
+    ) -> Result<Option<InitialFetch>, StorageError> {
+        builder.scanned += 16;
+        let next_stage = InitialFetch { stage: at.stage + 1, ..InitialFetch::default() };
         let Some(&kind) = KINDS.get(at.stage) else {
             let mut open = State::ALL.into_iter().filter(|state| !CLOSED.contains(state));
             let Some(state) = open.nth(at.stage - KINDS.len()) else { return Ok(None) };
@@ -187,11 +201,11 @@ impl Source<'_> {
             let Some((key, entity)) = found.filter(|(key, _)| key.starts_with(&from)) else {
                 return Ok(Some(next_stage));
             };
-            making.add(self.whole(kind_of(&entity), &entity)?);
-            return Ok(Some(Filling { after: Some(entity), key: key.to_vec(), ..at }));
+            builder.add(self.full_piece(kind_of(&entity), &entity)?);
+            return Ok(Some(InitialFetch { after: Some(entity), key: key.to_vec(), ..at }));
         };
         if let Some(entity) = at.after.as_ref().filter(|_| !at.key.is_empty()) {
-            return self.some_parts(entity.clone(), at, making).map(Some);
+            return self.add_parts(entity.clone(), at, builder).map(Some);
         }
         // Seek directly to the office's queue and drafts. For the other kinds, scan all entities.
         let own = |name: String| EntityKey::parse(&name).ok();
@@ -209,61 +223,65 @@ impl Source<'_> {
         };
         let Some(entity) = next else { return Ok(Some(next_stage)) };
         if BY_PARTS.contains(&kind) {
-            return self.some_parts(entity, at, making).map(Some);
+            return self.add_parts(entity, at, builder).map(Some);
         }
         if self.belongs(kind, &entity)? {
-            let piece = self.whole(kind, &entity)?;
+            let piece = self.full_piece(kind, &entity)?;
             if piece.root.is_some() {
-                making.add(piece);
+                builder.add(piece);
             }
         }
-        Ok(Some(Filling { after: Some(entity), ..at }))
+        Ok(Some(InitialFetch { after: Some(entity), ..at }))
     }
 
-    fn some_parts(
+    fn add_parts(
         &self,
         entity: EntityKey,
-        at: Filling,
-        making: &mut Making,
-    ) -> Result<Filling, StorageError> {
+        at: InitialFetch,
+        builder: &mut FrameBuilder,
+    ) -> Result<InitialFetch, StorageError> {
         let mut parts = self.view().parts(&entity, &at.key, PARTS_AT_ONCE + 1)?;
         let next = if parts.len() > PARTS_AT_ONCE { parts.pop() } else { None };
-        making.add(Piece {
+        builder.add(Piece {
             entity: entity.clone(),
             whole: at.key.is_empty(),
             root: self.view().root(&entity)?,
             parts: parts.into_iter().map(|(name, record)| (name, Some(record))).collect(),
             bodies: Vec::new(),
         });
-        Ok(Filling { after: Some(entity), key: next.map_or_else(Vec::new, |(name, _)| name.to_vec()), ..at })
+        Ok(InitialFetch {
+            after: Some(entity),
+            key: next.map_or_else(Vec::new, |(name, _)| name.to_vec()),
+            ..at
+        })
     }
 
-    fn follow(&self, making: &mut Making) -> Result<(), StorageError> {
+    fn follow(&self, builder: &mut FrameBuilder) -> Result<(), StorageError> {
         let mut touched: BTreeMap<EntityKey, BTreeSet<Bytes>> = BTreeMap::new();
-        'pages: while making.has_room() {
-            let rows = self.view().journal(making.frame.place.index, PAGE)?;
+        'pages: while builder.has_room() {
+            let rows = self.view().journal(builder.frame.place.index, PAGE)?;
             if rows.is_empty() {
-                making.frame.level = true;
+                builder.frame.level = true;
                 break;
             }
             for row in rows {
-                if !making.has_room() {
+                if !builder.has_room() {
                     break 'pages;
                 }
-                making.looks += 1;
-                making.frame.place.index = row.index;
-                self.take_row(&row, &mut touched, making)?;
+                builder.scanned += 1;
+                builder.frame.place.index = row.index;
+                self.add_row(&row, &mut touched, builder)?;
             }
         }
         for (entity, names) in touched {
             // Skip this when only the root changed, as for a block of case numbers. `names` always contains
             // the timers part.
             if kind_of(&entity) == Kind::Directory && names.len() > 1 {
-                OF_PEOPLE.into_iter().try_for_each(|kind| self.people(kind, making))?;
+                STAFF_KINDS.into_iter().try_for_each(|kind| self.add_staff(kind, builder))?;
             }
             let part = |name: Bytes| Ok((name.clone(), self.view().part(&entity, &name)?));
             let parts = names.into_iter().map(part).collect::<Result<_, StorageError>>()?;
-            making.add(Piece {
+            builder.add(Piece {
                 root: self.view().root(&entity)?,
                 entity,
                 whole: false,
@@ -274,11 +292,11 @@ impl Source<'_> {
         Ok(())
     }
 
-    fn take_row(
+    fn add_row(
         &self,
         row: &JournalEntry,
         touched: &mut BTreeMap<EntityKey, BTreeSet<Bytes>>,
-        making: &mut Making,
+        builder: &mut FrameBuilder,
     ) -> Result<(), StorageError> {
         let Some(entity) = row.entity.as_ref().filter(|_| !row.events.is_empty()) else { return Ok(()) };
         let Some(EntityRef { kind, .. }) = entity_ref(entity) else { return Ok(()) };
@@ -290,26 +308,31 @@ impl Source<'_> {
                 touched.entry(entity.clone()).or_insert_with(|| [Bytes::from_static(TIMERS_PART)].into());
             for record in &row.events {
                 let parts = with_kind!(kind, E => {
-                    codec::decode::<<E as Entity>::Event>(What::Event(kind), record).map(|event| E::touched(&event))
+                    codec::decode::<<E as Entity>::Event>(RecordKind::Event(kind), record).map(|event| E::touched(&event))
                 });
                 for name in parts.map_err(|error| unreadable(entity, &error))? {
-                    making.bytes += if names.insert(name.into()) { PART_BYTES } else { 0 };
+                    builder.bytes += if names.insert(name.into()) { PART_BYTES } else { 0 };
                 }
             }
         } else if self.view().root(entity)?.is_some_and(|(head, _)| head == row.index) {
             // If this is not the entity's last commit, a later row sends it.
-            making.add(self.whole(kind, entity)?);
+            builder.add(self.full_piece(kind, entity)?);
         }
-        self.take_request(row, kind, making)
+        self.add_request(row, kind, builder)
     }
 
-    fn take_request(&self, row: &JournalEntry, kind: Kind, making: &mut Making) -> Result<(), StorageError> {
-        let travels = super::DECIDED.contains(&kind) && !mutants::is(Mutant::FrameWithoutRequests);
-        if let Some(id) = row.request.filter(|_| travels) {
+    fn add_request(
+        &self,
+        row: &JournalEntry,
+        kind: Kind,
+        builder: &mut FrameBuilder,
+    ) -> Result<(), StorageError> {
+        let is_sent = super::SYNCED_KINDS.contains(&kind) && !mutants::is(Mutant::FrameWithoutRequests);
+        if let Some(id) = row.request.filter(|_| is_sent) {
             let key = RequestKey { id, principal: row.principal.clone() };
             if let Some(known) = self.view().request(&key)? {
-                making.bytes += 64 + known.reply.body.len();
-                making.frame.answered.push(Answered { key, hash: known.hash, reply: known.reply });
+                builder.bytes += 64 + known.reply.body.len();
+                builder.frame.answered.push(StoredReply { key, hash: known.hash, reply: known.reply });
             }
         }
         Ok(())
@@ -317,17 +340,17 @@ impl Source<'_> {
 
     /// Adds the most recent requests to an initial fetch. The fetched state includes their effects, and their
     /// callers may still retry them.
-    fn last_requests(&self, making: &mut Making) -> Result<(), StorageError> {
-        let mut before = making.frame.place.index;
+    fn add_recent_requests(&self, builder: &mut FrameBuilder) -> Result<(), StorageError> {
+        let mut before = builder.frame.place.index;
         for _ in 0..LAST_PAGES {
             let after = before.saturating_sub(PAGE as u64);
             for row in self.view().journal(after, PAGE)?.iter().rev().filter(|row| row.index <= before) {
                 let Some(entity) = row.entity.as_ref().filter(|_| row.request.is_some()) else { continue };
-                if making.has_room() && self.belongs(kind_of(entity), entity)? {
-                    self.take_request(row, kind_of(entity), making)?;
+                if builder.has_room() && self.belongs(kind_of(entity), entity)? {
+                    self.add_request(row, kind_of(entity), builder)?;
                 }
             }
-            if after == 0 || !making.has_room() {
+            if after == 0 || !builder.has_room() {
                 break;
             }
             before = after;
@@ -335,15 +358,15 @@ impl Source<'_> {
         Ok(())
     }
 
-    /// Adds all the office's entities of one kind from [`OF_PEOPLE`], because a directory change may have
+    /// Adds all the office's entities of one kind from [`STAFF_KINDS`], because a directory change may have
     /// moved people to this office.
-    fn people(&self, kind: Kind, making: &mut Making) -> Result<(), StorageError> {
+    fn add_staff(&self, kind: Kind, builder: &mut FrameBuilder) -> Result<(), StorageError> {
         let mut after = None;
         loop {
             let found = self.view().entities(kind.name(), after.as_ref(), PAGE)?;
             for entity in found.iter().filter(|entity| is_own_person(self.directory, self.office, entity)) {
-                making.frame.pieces.retain(|piece| piece.entity != *entity);
-                making.add(self.whole(kind, entity)?);
+                builder.frame.pieces.retain(|piece| piece.entity != *entity);
+                builder.add(self.full_piece(kind, entity)?);
             }
             let Some(last) = found.into_iter().next_back() else { return Ok(()) };
             after = Some(last);
@@ -370,7 +393,7 @@ impl Source<'_> {
         }
         let Some((_, root)) = self.view().root(entity)? else { return Ok(false) };
         let root: case::Root =
-            codec::decode(What::Root(Kind::Case), &root).map_err(|error| unreadable(entity, &error))?;
+            codec::decode(RecordKind::Root(Kind::Case), &root).map_err(|error| unreadable(entity, &error))?;
         let mut owners = self.owners.0.lock();
         if owners.len() >= OWNERS_MAX {
             owners.clear();
@@ -380,7 +403,7 @@ impl Source<'_> {
         Ok(root.office == self.office)
     }
 
-    fn whole(&self, kind: Kind, entity: &EntityKey) -> Result<Piece, StorageError> {
+    fn full_piece(&self, kind: Kind, entity: &EntityKey) -> Result<Piece, StorageError> {
         let mut piece =
             Piece { entity: entity.clone(), whole: true, root: None, parts: Vec::new(), bodies: Vec::new() };
         let Some(stored) = self.view().entity(entity)? else { return Ok(piece) };
@@ -401,7 +424,7 @@ impl Source<'_> {
 /// Returns the number of the payload that an office needs with an entity: a draft's text, an account's
 /// password verifier, or a form's current template.
 pub(super) fn body_of(kind: Kind, entity: &EntityKey, root: &Record) -> Result<Option<u64>, StorageError> {
-    let (what, number) = (What::Root(kind), |body: Option<BodyRef>| body.map(|body| body.number));
+    let (what, number) = (RecordKind::Root(kind), |body: Option<BodyRef>| body.map(|body| body.number));
     let body = match kind {
         Kind::Draft => codec::decode(what, root).map(|root: draft::Root| number(root.text)),
         Kind::Account => codec::decode(what, root).map(|root: account::Root| number(root.record)),
@@ -411,7 +434,7 @@ pub(super) fn body_of(kind: Kind, entity: &EntityKey, root: &Record) -> Result<O
     body.map_err(|error| unreadable(entity, &error))
 }
 
-/// Returns true if an account or signatory (see [`OF_PEOPLE`]) belongs to the office.
+/// Returns true if an account or signatory (see [`STAFF_KINDS`]) belongs to the office.
 pub(super) fn is_own_person(directory: &Directory, office: &str, entity: &EntityKey) -> bool {
     match kind_of(entity) {
         Kind::Signatory => {
@@ -427,15 +450,15 @@ pub(super) fn kind_of(entity: &EntityKey) -> Kind {
 }
 
 /// A frame under construction, with its size and scan budgets.
-struct Making {
+struct FrameBuilder {
     frame: Frame,
     bytes: usize,
-    looks: usize,
+    scanned: usize,
 }
 
-impl Making {
+impl FrameBuilder {
     const fn has_room(&self) -> bool {
-        self.bytes < FRAME_BYTES && self.looks < LOOKS_MAX
+        self.bytes < FRAME_BYTES && self.scanned < SCANNED_MAX
     }
 
     fn add(&mut self, piece: Piece) {

@@ -7,44 +7,34 @@ use bytes::Bytes;
 use flate2::{Compression, read::DeflateDecoder, write::DeflateEncoder};
 use okno_domain::{
     exchange::Content,
-    office_sync::{Block, Command, Keeping, Pass, Telling, Verdict},
+    office_sync::{Block, Command, HallOwner, Pass, PassStatus, SyncBatch},
 };
 use okno_storage::commit::{COMMIT_BYTES_MAX, EntityKey, Record, RequestKey};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use std::io::{Read, Write};
 
 /// The maximum uncompressed size of a request, in bytes.
-const ASK_BYTES_MAX: u64 = 2 * COMMIT_BYTES_MAX as u64 + 16;
+const REQUEST_BYTES_MAX: u64 = 2 * COMMIT_BYTES_MAX as u64 + 16;
 /// The maximum size of a response, compressed or not, in bytes. It is many times larger than a change of the
 /// whole catalogue.
-pub const SAID_BYTES_MAX: u64 = 16 * 1024 * 1024;
+pub const RESPONSE_BYTES_MAX: u64 = 16 * 1024 * 1024;
 /// The format byte that starts a response. A program reads the formats of all earlier releases.
-const SAID_FORM: u8 = 1;
+const RESPONSE_FORMAT: u8 = 1;
 
 /// A request from an office server to the cluster. The server has one in flight at a time.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
-pub enum Ask {
+pub enum SyncRequest {
     /// Redeems an invitation. `code` is the SHA-256 of the invitation code. The generation in `pass` is
     /// ignored.
-    Claim {
-        code: [u8; 32],
-        pass: Pass,
-        secret: Content,
-    },
+    Claim { code: [u8; 32], pass: Pass, secret: Content },
     /// Starts a session. A server that has not unlocked its disk yet sends `written: None` and receives the
     /// disk secret.
-    Attach {
-        pass: Pass,
-        written: Option<u64>,
-    },
-    Tell(Box<Telling>),
+    Attach { pass: Pass, written: Option<u64> },
+    #[serde(rename = "Tell")]
+    Push(Box<SyncBatch>),
     /// Fetches the changes since `place`. With `wait`, the node delays an empty response for up to
     /// [`super::PULL_WAIT_MS`].
-    Pull {
-        pass: Pass,
-        place: Option<Place>,
-        wait: bool,
-    },
+    Pull { pass: Pass, place: Option<ReplicaPosition>, wait: bool },
 }
 
 /// A request as sent on the link, with the feature level that its sender supports.
@@ -52,57 +42,57 @@ pub enum Ask {
 pub struct Asked {
     /// The highest feature level that the program knows.
     pub knows: u32,
-    pub ask: Ask,
+    pub ask: SyncRequest,
 }
 
-impl Ask {
+impl SyncRequest {
     pub fn pass(&self) -> &Pass {
         match self {
             Self::Claim { pass, .. } | Self::Attach { pass, .. } | Self::Pull { pass, .. } => pass,
-            Self::Tell(telling) => &telling.pass,
+            Self::Push(batch) => &batch.pass,
         }
     }
 
     /// Encodes and compresses the request in the format of the given feature level. Returns `None` if it is
     /// too large.
     pub fn encode(self, level: u32) -> Option<Bytes> {
-        let asked = Asked { knows: okno_storage::level::known(), ask: self };
-        pack(Vec::new(), &codec::encode_wire_at(level, &asked).ok()?)
+        let envelope = Asked { knows: okno_storage::level::known(), ask: self };
+        compress(Vec::new(), &codec::encode_wire_at(level, &envelope).ok()?)
     }
 }
 
 impl Asked {
     /// Decodes a request. Fails if the bytes are not a request in a format that this program knows.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        codec::decode_wire(&unpack(bytes, ASK_BYTES_MAX)?)
+        codec::decode_wire(&decompress(bytes, REQUEST_BYTES_MAX)?)
     }
 
     /// Returns the command, if any, that the office's sync state must apply before the response is built. The
     /// command is idempotent.
     pub fn command(&self) -> Option<Command> {
         Some(match self.ask.clone() {
-            Ask::Claim { code, pass, secret } => Command::Claim { code, pass, secret },
-            Ask::Attach { pass, written } => Command::Attach { pass, written, knows: self.knows },
-            Ask::Tell(telling) => Command::Tell(telling),
-            Ask::Pull { .. } => return None,
+            SyncRequest::Claim { code, pass, secret } => Command::Claim { code, pass, secret },
+            SyncRequest::Attach { pass, written } => Command::Attach { pass, written, knows: self.knows },
+            SyncRequest::Push(batch) => Command::Tell(batch),
+            SyncRequest::Pull { .. } => return None,
         })
     }
 }
 
 /// The position of an office's replica in the cluster's journal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Place {
+pub struct ReplicaPosition {
     /// The cluster's generation. Indexes from different generations are not comparable.
     pub origin: u64,
     /// The index after which the journal is followed.
     pub index: u64,
     /// The progress of the initial fetch of the state up to `index`, or `None` once it is complete.
-    pub filling: Option<Filling>,
+    pub filling: Option<InitialFetch>,
 }
 
 /// The position within the initial fetch.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Filling {
+pub struct InitialFetch {
     pub(super) stage: usize,
     /// The last entity scanned.
     pub(super) after: Option<EntityKey>,
@@ -126,7 +116,7 @@ pub(super) struct Piece {
 /// The stored reply to a request that the cluster has executed. It is sent with the change, so that a retry
 /// at the office is not executed again.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Answered {
+pub(super) struct StoredReply {
     pub key: RequestKey,
     pub hash: [u8; 32],
     pub reply: Record,
@@ -138,8 +128,8 @@ pub struct Frame {
     /// True if the replica must be cleared before this frame is applied.
     pub(super) fresh: bool,
     pub(super) pieces: Vec<Piece>,
-    pub(super) answered: Vec<Answered>,
-    pub place: Place,
+    pub(super) answered: Vec<StoredReply>,
+    pub place: ReplicaPosition,
     /// True if this frame and the earlier ones bring the replica up to date as of `place.index`. Pending
     /// frames are applied only then.
     pub level: bool,
@@ -152,15 +142,15 @@ impl Frame {
     }
 
     /// Returns true if the frame should be sent at once to a server that is long-polling.
-    pub fn is_news(&self) -> bool {
+    pub fn has_changes(&self) -> bool {
         !self.level || self.fresh || !self.pieces.is_empty() || !self.answered.is_empty()
     }
 }
 
 /// The cluster's view of the office server that sent a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Standing {
-    pub verdict: Verdict,
+pub struct SyncStatus {
+    pub verdict: PassStatus,
     /// The server's generation. After a claim, it is the newly assigned one.
     pub generation: u64,
     /// The cluster's generation. `index` is the applied index at which this status was read.
@@ -170,39 +160,41 @@ pub struct Standing {
     /// The node's clock, milliseconds since the Unix epoch.
     pub now_ms: i64,
     /// The sequence number of the last journal entry accepted. `None` tells the server to use its own value.
-    pub told: Option<u64>,
-    pub keeping: Keeping,
+    #[serde(rename = "told")]
+    pub synced: Option<u64>,
+    pub keeping: HallOwner,
     pub blocks: Vec<Block>,
     pub tasks_open: u32,
 }
 
 /// A node's response to an office server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Said {
-    pub standing: Standing,
+pub struct SyncResponse {
+    pub standing: SyncStatus,
     pub frame: Option<Frame>,
     /// The secret from which the server derives its disk key.
     pub secret: Option<Content>,
 }
 
-impl Said {
-    /// Encodes and compresses the response. Returns `None` if it exceeds [`SAID_BYTES_MAX`].
+impl SyncResponse {
+    /// Encodes and compresses the response. Returns `None` if it exceeds [`RESPONSE_BYTES_MAX`].
     pub fn encode(&self) -> Option<Bytes> {
-        pack(vec![SAID_FORM], &plain().serialize(self).ok()?)
+        compress(vec![RESPONSE_FORMAT], &plain().serialize(self).ok()?)
     }
 
     /// Decodes a response. Fails if the bytes are not a response in a format that this program knows.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        let packed =
-            bytes.strip_prefix(&[SAID_FORM]).ok_or_else(|| malformed("not an answer of a known form"))?;
-        read(&unpack(packed, SAID_BYTES_MAX)?)
+        let packed = bytes
+            .strip_prefix(&[RESPONSE_FORMAT])
+            .ok_or_else(|| malformed("not an answer of a known form"))?;
+        read(&decompress(packed, RESPONSE_BYTES_MAX)?)
     }
 }
 
 /// Returns the bincode options for types that hold domain values only as records, and so have one format at
 /// every feature level.
 pub(super) fn plain() -> impl Options {
-    bincode::DefaultOptions::new().with_varint_encoding().with_limit(SAID_BYTES_MAX)
+    bincode::DefaultOptions::new().with_varint_encoding().with_limit(RESPONSE_BYTES_MAX)
 }
 
 pub(super) fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
@@ -213,13 +205,13 @@ fn malformed(detail: impl ToString) -> CodecError {
     CodecError::Malformed { kind: 0, detail: detail.to_string() }
 }
 
-fn pack(head: Vec<u8>, bytes: &[u8]) -> Option<Bytes> {
+fn compress(head: Vec<u8>, bytes: &[u8]) -> Option<Bytes> {
     let mut packer = DeflateEncoder::new(head, Compression::default());
     packer.write_all(bytes).ok()?;
     packer.finish().ok().map(Bytes::from)
 }
 
-fn unpack(bytes: &[u8], bytes_max: u64) -> Result<Vec<u8>, CodecError> {
+fn decompress(bytes: &[u8], bytes_max: u64) -> Result<Vec<u8>, CodecError> {
     let mut unpacked = Vec::new();
     DeflateDecoder::new(bytes).take(bytes_max + 1).read_to_end(&mut unpacked).map_err(malformed)?;
     if unpacked.len() as u64 > bytes_max {

@@ -2,13 +2,13 @@
 //! proposal outcomes.
 
 use super::{
-    Effect, Item, Join, LeadershipCheck, Phase, REQUEST_AHEAD_MS, REQUEST_WINDOW_MS, Resident, Shard,
-    ShardEnv, TRIES_MAX, TurnedAway, WaitingRefusal,
+    EarlyRejection, Effect, Item, Join, LeadershipCheck, Phase, REQUEST_AHEAD_MS, REQUEST_WINDOW_MS,
+    Resident, Shard, ShardEnv, TRIES_MAX, WaitingRefusal,
 };
 use crate::{
     call::{self, Answer, Cause},
     cell::{CellInput, CellOutput},
-    fatal::End,
+    fatal::FatalError,
     work::Work,
     world,
 };
@@ -54,8 +54,8 @@ pub fn check_request_id(id: Uuid) -> Result<i64, Refusal> {
 }
 
 /// Builds the refusal for a request id whose timestamp is in the future.
-fn ahead(made_ms: i64, cluster_ms: i64) -> Refusal {
-    let refusal = out_of_window("REQUEST_ID_AHEAD", made_ms, cluster_ms, |made, now| {
+fn ahead(created_ms: i64, cluster_ms: i64) -> Refusal {
+    let refusal = out_of_window("REQUEST_ID_AHEAD", created_ms, cluster_ms, |made, now| {
         (
             format!("Запрос помечен временем {made}, а в кластере {now}: часы отправителя спешат"),
             format!(
@@ -63,13 +63,13 @@ fn ahead(made_ms: i64, cluster_ms: i64) -> Refusal {
             ),
         )
     });
-    call::with_detail(refusal, "ahead_ms", (made_ms - cluster_ms).to_string())
+    call::with_detail(refusal, "ahead_ms", (created_ms - cluster_ms).to_string())
 }
 
 /// Builds the refusal for a request id that is older than the deduplication window. It is permanent, because
 /// replicated time never goes back. Only the data itself can show whether the request was executed earlier.
-fn expired(made_ms: i64, cluster_ms: i64) -> Refusal {
-    out_of_window(REQUEST_ID_EXPIRED, made_ms, cluster_ms, |made, now| {
+fn expired(created_ms: i64, cluster_ms: i64) -> Refusal {
+    out_of_window(REQUEST_ID_EXPIRED, created_ms, cluster_ms, |made, now| {
         (
             format!(
                 "Запрос помечен временем {made}, а в кластере {now}: запросы старше 7 дней не выполняются. \
@@ -88,7 +88,7 @@ fn expired(made_ms: i64, cluster_ms: i64) -> Refusal {
 /// messages from those two times.
 fn out_of_window(
     reason: &str,
-    made_ms: i64,
+    created_ms: i64,
     cluster_ms: i64,
     texts: impl FnOnce(&str, &str) -> (String, String),
 ) -> Refusal {
@@ -97,7 +97,7 @@ fn out_of_window(
         let time = Timestamp::from_millisecond(ms).unwrap_or(Timestamp::MAX);
         time.strftime("%Y-%m-%d %H:%M:%S UTC").to_string()
     };
-    let (made, now) = (time(made_ms), time(cluster_ms));
+    let (made, now) = (time(created_ms), time(cluster_ms));
     let (russian, english) = texts(&made, &now);
     let refusal = call::refusal(RefusalClass::FailedPrecondition, reason, &russian, &english);
     call::with_detail(call::with_detail(refusal, "made_at", made), "cluster_time", now)
@@ -122,7 +122,7 @@ impl<H> Shard<H> {
         let Some(request) = work.request().cloned() else {
             // The cluster's own operations have a single caller and no request id. They count as completions.
             self.callers += 1;
-            self.admit(Item { work, own: Some(handle), tries: 0 }, now, env, fx);
+            self.admit(Item { work, caller: Some(handle), tries: 0 }, now, env, fx);
             return;
         };
         if self.callers >= self.settings.calls_max || (!self.outgoing.is_empty() && now < self.stalled_until)
@@ -135,24 +135,24 @@ impl<H> Shard<H> {
                 join.attempt = join.attempt.max(attempt);
                 join.callers.push(handle);
                 self.callers += 1;
-                self.figures.joined += 1;
+                self.metrics.joined += 1;
             } else {
                 fx.push(Effect::Answer(handle, Answer::Refused(call::reused())));
             }
             return;
         }
-        let made_ms = match check_request_id(request.key.id) {
-            Ok(made_ms) => made_ms,
+        let created_ms = match check_request_id(request.key.id) {
+            Ok(created_ms) => created_ms,
             Err(refusal) => {
                 fx.push(Effect::Answer(handle, Answer::Refused(refusal)));
                 return;
             }
         };
         let (_, replicated_ms) = env.applied();
-        if made_ms > replicated_ms.saturating_add(REQUEST_AHEAD_MS) {
+        if created_ms > replicated_ms.saturating_add(REQUEST_AHEAD_MS) {
             let cause = match self.stamp(env) {
                 // The cluster was down for a while, and replicated time will catch up shortly.
-                Ok(stamp) if made_ms <= stamp.saturating_add(REQUEST_AHEAD_MS) => Cause::TimeBehind,
+                Ok(stamp) if created_ms <= stamp.saturating_add(REQUEST_AHEAD_MS) => Cause::TimeBehind,
                 // An earlier attempt may still arrive once the id is within the window, so this one must not
                 // get a final refusal.
                 Ok(_) if attempt > 1 => Cause::TimeBehind,
@@ -160,9 +160,9 @@ impl<H> Shard<H> {
                     self.callers += 1;
                     self.joins
                         .insert(request.key, Join { hash: request.hash, attempt, callers: vec![handle] });
-                    self.at_door.push(TurnedAway {
-                        item: Item { work, own: None, tries: 0 },
-                        answer: Answer::Refused(ahead(made_ms, replicated_ms)),
+                    self.rejected.push(EarlyRejection {
+                        item: Item { work, caller: None, tries: 0 },
+                        answer: Answer::Refused(ahead(created_ms, replicated_ms)),
                         retried: Cause::TimeBehind,
                     });
                     return;
@@ -172,21 +172,21 @@ impl<H> Shard<H> {
             fx.push(Effect::Answer(handle, Answer::NotApplied(cause)));
             return;
         }
-        if made_ms < replicated_ms.saturating_sub(REQUEST_WINDOW_MS) {
+        if created_ms < replicated_ms.saturating_sub(REQUEST_WINDOW_MS) {
             // This refusal is final on any leader and for any attempt, because no attempt of an expired
             // request can start.
-            fx.push(Effect::Answer(handle, Answer::Refused(expired(made_ms, replicated_ms))));
+            fx.push(Effect::Answer(handle, Answer::Refused(expired(created_ms, replicated_ms))));
             return;
         }
         match env.request(&request.key) {
             Ok(Some(remembered)) => {
-                self.figures.remembered += 1;
-                let answer = if remembered.hash == request.hash {
+                self.metrics.remembered += 1;
+                let respond = if remembered.hash == request.hash {
                     Answer::Done { reply: Some(remembered.reply), index: remembered.index }
                 } else {
                     Answer::Refused(call::reused())
                 };
-                fx.push(Effect::Answer(handle, answer));
+                fx.push(Effect::Answer(handle, respond));
             }
             Ok(None) => {
                 if let Some(cause) = work.class().and_then(|class| self.settings.intake.refuses(class)) {
@@ -195,11 +195,11 @@ impl<H> Shard<H> {
                 }
                 self.callers += 1;
                 self.joins.insert(request.key, Join { hash: request.hash, attempt, callers: vec![handle] });
-                self.admit(Item { work, own: None, tries: 0 }, now, env, fx);
+                self.admit(Item { work, caller: None, tries: 0 }, now, env, fx);
             }
             Err(error) => {
                 fx.push(Effect::Answer(handle, Answer::NotApplied(Cause::Closed)));
-                fx.push(Effect::Fatal(End::of("request memory", &error)));
+                fx.push(Effect::Fatal(FatalError::of("request memory", &error)));
             }
         }
     }
@@ -207,7 +207,7 @@ impl<H> Shard<H> {
     /// Passes work to its entity, activating the entity if necessary.
     pub(super) fn admit(&mut self, item: Item<H>, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
         let Some(term) = self.term else {
-            return self.answer(item, Answer::NotApplied(Cause::NoLeader), fx);
+            return self.respond(item, Answer::NotApplied(Cause::NoLeader), fx);
         };
         let key = item.work.entity().clone();
         // Admission is fully closed, so messages, timers and the cluster's own operations stay with their
@@ -215,7 +215,7 @@ impl<H> Shard<H> {
         if item.work.class().is_none()
             && let Some(cause) = self.settings.intake.refuses(Class::Completion)
         {
-            return self.answer(item, Answer::NotApplied(cause), fx);
+            return self.respond(item, Answer::NotApplied(cause), fx);
         }
         let calls_max = self.settings.entity_calls_max;
         let all_max = calls_max + self.settings.entity_completions_max;
@@ -226,8 +226,8 @@ impl<H> Shard<H> {
                     Work::System(system) if system.request.is_some() => calls_max,
                     Work::System(_) | Work::Message(_) | Work::Timer(_) => all_max,
                 };
-                if resident.under_way() >= bound {
-                    return self.answer(item, Answer::NotApplied(Cause::EntityBusy), fx);
+                if resident.pending_count() >= bound {
+                    return self.respond(item, Answer::NotApplied(Cause::EntityBusy), fx);
                 }
                 resident.last_used = now;
                 if resident.phase == Phase::Active {
@@ -239,7 +239,7 @@ impl<H> Shard<H> {
             None => {
                 let mut resident = Resident::new(0, term, now);
                 resident.buffer.push_back(item);
-                let until = self.troubles.get(&key).map_or(0, |trouble| trouble.until);
+                let until = self.panic_histories.get(&key).map_or(0, |trouble| trouble.until);
                 if now < until {
                     resident.phase = Phase::Backoff { until };
                     self.entities.insert(key.clone(), resident);
@@ -262,10 +262,10 @@ impl<H> Shard<H> {
         fx: &mut Vec<Effect<H>>,
     ) {
         if item.work.expires_ms().is_some_and(|expires| now >= expires) {
-            return self.answer(item, Answer::NotApplied(Cause::DeadlinePassed), fx);
+            return self.respond(item, Answer::NotApplied(Cause::DeadlinePassed), fx);
         }
         let Ok(stamp_ms) = self.stamp(env) else {
-            return self.answer(item, Answer::NotApplied(Cause::ClockStep), fx);
+            return self.respond(item, Answer::NotApplied(Cause::ClockStep), fx);
         };
         let commit_refusal = self.is_retried(&item);
         let input = CellInput { work: Arc::clone(&item.work), stamp_ms, commit_refusal };
@@ -292,10 +292,10 @@ impl<H> Shard<H> {
     ) {
         item.tries += 1;
         if self.term.is_none() {
-            return self.answer(item, Answer::NotApplied(Cause::NoLeader), fx);
+            return self.respond(item, Answer::NotApplied(Cause::NoLeader), fx);
         }
         if item.tries >= TRIES_MAX {
-            return self.answer(item, Answer::NotApplied(Cause::EntityRebuilding), fx);
+            return self.respond(item, Answer::NotApplied(Cause::EntityRebuilding), fx);
         }
         match self.entities.get_mut(key) {
             Some(resident) if resident.phase == Phase::Active => self.deliver(key, item, now, env, fx),
@@ -305,15 +305,15 @@ impl<H> Shard<H> {
     }
 
     /// Sends the result of a unit of work to everyone who waits for it.
-    pub(super) fn answer(&mut self, item: Item<H>, answer: Answer, fx: &mut Vec<Effect<H>>) {
-        if let Some(handle) = item.own {
+    pub(super) fn respond(&mut self, item: Item<H>, respond: Answer, fx: &mut Vec<Effect<H>>) {
+        if let Some(handle) = item.caller {
             self.callers -= 1;
-            fx.push(Effect::Answer(handle, answer));
+            fx.push(Effect::Answer(handle, respond));
             return;
         }
         match &*item.work {
-            Work::Message(message) => fx.push(Effect::Delivered(message.key.clone(), answer)),
-            Work::Timer(timer) => fx.push(Effect::Fired(timer.clone(), answer)),
+            Work::Message(message) => fx.push(Effect::Delivered(message.key.clone(), respond)),
+            Work::Timer(timer) => fx.push(Effect::Fired(timer.clone(), respond)),
             Work::Call(_) | Work::System(_) => {
                 let Some(join) = item.work.request().and_then(|request| self.joins.remove(&request.key))
                 else {
@@ -322,12 +322,12 @@ impl<H> Shard<H> {
                 self.callers -= join.callers.len();
                 // This refusal is not stored, and an earlier attempt may arrive after the release and be
                 // executed. Only a first attempt may therefore get a final refusal.
-                let answer = match answer {
+                let respond = match respond {
                     Answer::Quarantined(_) if join.attempt > 1 => Answer::NotApplied(Cause::EntityFailed),
                     other => other,
                 };
                 for handle in join.callers {
-                    fx.push(Effect::Answer(handle, answer.clone()));
+                    fx.push(Effect::Answer(handle, respond.clone()));
                 }
             }
         }
@@ -357,10 +357,10 @@ impl<H> Shard<H> {
                 super::push(&mut resident.in_flight, Some((item, reply)));
                 self.push_outgoing(activation, term, seq, data);
             }
-            CellOutput::Refused { refusal, decided_on, at_once, spoiled } => {
-                self.figures.refusals += 1;
-                if at_once || mutants::is(Mutant::RefuseFromSpeculation) {
-                    self.answer(item, Answer::Refused(refusal), fx);
+            CellOutput::Refused { refusal, decided_on, immediate, needs_rebuild } => {
+                self.metrics.refusals += 1;
+                if immediate || mutants::is(Mutant::RefuseFromSpeculation) {
+                    self.respond(item, Answer::Refused(refusal), fx);
                 } else {
                     resident.held.reserve_exact(1);
                     resident.held.push(WaitingRefusal {
@@ -372,28 +372,28 @@ impl<H> Shard<H> {
                     });
                     self.unconfirmed.push(key.clone());
                 }
-                if spoiled {
+                if needs_rebuild {
                     self.leave(&key, now, env, fx);
                 }
             }
-            CellOutput::NotNow(cause) => self.answer(item, Answer::NotApplied(cause), fx),
-            CellOutput::Blind { end } => {
-                self.answer(item, Answer::NotApplied(Cause::Closed), fx);
+            CellOutput::NotNow(cause) => self.respond(item, Answer::NotApplied(cause), fx),
+            CellOutput::Fatal { end } => {
+                self.respond(item, Answer::NotApplied(Cause::Closed), fx);
                 fx.push(Effect::Fatal(end));
             }
             CellOutput::Failed { reason } => {
-                self.panicked(&key, &reason, now, fx);
-                self.answer(item, Answer::NotApplied(Cause::EntityFailed), fx);
+                self.record_panic(&key, &reason, now, fx);
+                self.respond(item, Answer::NotApplied(Cause::EntityFailed), fx);
                 self.leave(&key, now, env, fx);
             }
         }
     }
 
     /// Requests one ReadIndex for all refusals of this turn. It must be requested after they were decided.
-    pub(super) fn ask_for_ticket(&mut self, fx: &mut Vec<Effect<H>>) {
+    pub(super) fn request_ticket(&mut self, fx: &mut Vec<Effect<H>>) {
         let ticket = self.next_ticket;
         let keys: BTreeSet<EntityKey> = std::mem::take(&mut self.unconfirmed).into_iter().collect();
-        let mut asked = Vec::with_capacity(keys.len());
+        let mut checked = Vec::with_capacity(keys.len());
         for key in keys {
             let Some(resident) = self.entities.get_mut(&key) else { continue };
             let mut any = false;
@@ -402,13 +402,13 @@ impl<H> Shard<H> {
                 any = true;
             }
             if any {
-                asked.push(key);
+                checked.push(key);
             }
         }
-        let at_door = std::mem::take(&mut self.at_door);
-        if !asked.is_empty() || !at_door.is_empty() {
+        let rejected = std::mem::take(&mut self.rejected);
+        if !checked.is_empty() || !rejected.is_empty() {
             self.next_ticket += 1;
-            self.tickets.insert(ticket, LeadershipCheck { entities: asked, at_door });
+            self.tickets.insert(ticket, LeadershipCheck { entities: checked, rejected });
             fx.push(Effect::Confirm(ticket));
         }
     }
@@ -416,25 +416,25 @@ impl<H> Shard<H> {
     /// Rejects work whose entity could not be activated. A quarantine is replicated state, so callers learn
     /// of it only after leadership is confirmed. Messages and timers are rejected at once, because they stay
     /// stored and are retried.
-    pub(super) fn turn_away(&mut self, item: Item<H>, answer: Answer, fx: &mut Vec<Effect<H>>) {
-        match (&*item.work, answer) {
-            (Work::Call(_) | Work::System(_), answer @ Answer::Quarantined(_)) => {
-                self.at_door.push(TurnedAway { item, answer, retried: Cause::EntityFailed });
+    pub(super) fn reject_early(&mut self, item: Item<H>, respond: Answer, fx: &mut Vec<Effect<H>>) {
+        match (&*item.work, respond) {
+            (Work::Call(_) | Work::System(_), respond @ Answer::Quarantined(_)) => {
+                self.rejected.push(EarlyRejection { item, answer: respond, retried: Cause::EntityFailed });
             }
-            (_, answer) => self.answer(item, answer, fx),
+            (_, respond) => self.respond(item, respond, fx),
         }
     }
 
     /// Fails the unconfirmed early rejections with `NO_LEADER` after leadership has ended. Refusals held by
     /// entities end with their activations.
-    pub(super) fn let_in_elsewhere(&mut self, fx: &mut Vec<Effect<H>>) {
+    pub(super) fn fail_rejections(&mut self, fx: &mut Vec<Effect<H>>) {
         self.unconfirmed.clear();
-        let mut at_door = std::mem::take(&mut self.at_door);
-        for asked in self.tickets.values_mut() {
-            at_door.append(&mut asked.at_door);
+        let mut rejected = std::mem::take(&mut self.rejected);
+        for checked in self.tickets.values_mut() {
+            rejected.append(&mut checked.rejected);
         }
-        for turned in at_door {
-            self.answer(turned.item, Answer::NotApplied(Cause::NoLeader), fx);
+        for rejection in rejected {
+            self.respond(rejection.item, Answer::NotApplied(Cause::NoLeader), fx);
         }
     }
 
@@ -446,16 +446,16 @@ impl<H> Shard<H> {
         env: &dyn ShardEnv,
         fx: &mut Vec<Effect<H>>,
     ) {
-        let Some(asked) = self.tickets.remove(&ticket) else { return };
-        for turned in asked.at_door {
-            let answer = match confirmed {
+        let Some(checked) = self.tickets.remove(&ticket) else { return };
+        for rejection in checked.rejected {
+            let respond = match confirmed {
                 false => Answer::NotApplied(Cause::NoLeader),
-                true if self.is_retried(&turned.item) => Answer::NotApplied(turned.retried),
-                true => turned.answer,
+                true if self.is_retried(&rejection.item) => Answer::NotApplied(rejection.retried),
+                true => rejection.answer,
             };
-            self.answer(turned.item, answer, fx);
+            self.respond(rejection.item, respond, fx);
         }
-        for key in asked.entities {
+        for key in checked.entities {
             let Some(resident) = self.entities.get_mut(&key) else { continue };
             let mut again = Vec::new();
             let mut at = 0;
@@ -496,8 +496,8 @@ impl<H> Shard<H> {
         while at < resident.held.len() {
             let held = &resident.held[at];
             let gone = failed.is_some_and(|failed| failed <= held.decided_on);
-            let firm = held.confirmed && held.decided_on < first;
-            if gone || firm {
+            let is_final = held.confirmed && held.decided_on < first;
+            if gone || is_final {
                 free.push((gone, resident.held.remove(at)));
             } else {
                 at += 1;
@@ -512,7 +512,7 @@ impl<H> Shard<H> {
             if gone || self.is_retried(&held.item) {
                 self.redo(key, held.item, now, env, fx);
             } else {
-                self.answer(held.item, Answer::Refused(held.refusal), fx);
+                self.respond(held.item, Answer::Refused(held.refusal), fx);
             }
         }
     }
@@ -564,22 +564,22 @@ impl<H> Shard<H> {
                 self.redo(&key, item, now, env, fx);
             }
             ProposalOutcome::Duplicate { index, reply } => {
-                self.answer(item, Answer::Done { reply: Some(reply), index }, fx);
+                self.respond(item, Answer::Done { reply: Some(reply), index }, fx);
             }
             ProposalOutcome::Fenced { reason, .. } => match reason {
-                FenceReason::RequestReused => self.answer(item, Answer::Refused(call::reused()), fx),
-                FenceReason::Quarantined => self.answer(item, Answer::Quarantined("quarantined".into()), fx),
-                FenceReason::Message | FenceReason::Timer => self.answer(item, Answer::Gone, fx),
+                FenceReason::RequestReused => self.respond(item, Answer::Refused(call::reused()), fx),
+                FenceReason::Quarantined => self.respond(item, Answer::Quarantined("quarantined".into()), fx),
+                FenceReason::Message | FenceReason::Timer => self.respond(item, Answer::Gone, fx),
                 // The commit is in the log and permanently fenced, so deciding again is safe.
                 FenceReason::Term | FenceReason::Base => self.redo(&key, item, now, env, fx),
             },
             ProposalOutcome::NotApplied(why) => match why {
                 NotApplied::LaneClosed | NotApplied::Replaced => self.redo(&key, item, now, env, fx),
                 NotApplied::NotLeader { .. } | NotApplied::Transferring => {
-                    self.answer(item, Answer::NotApplied(Cause::NoLeader), fx);
+                    self.respond(item, Answer::NotApplied(Cause::NoLeader), fx);
                 }
-                NotApplied::Overloaded => self.answer(item, Answer::NotApplied(Cause::Overloaded), fx),
-                NotApplied::Closed => self.answer(item, Answer::NotApplied(Cause::Closed), fx),
+                NotApplied::Overloaded => self.respond(item, Answer::NotApplied(Cause::Overloaded), fx),
+                NotApplied::Closed => self.respond(item, Answer::NotApplied(Cause::Closed), fx),
             },
             ProposalOutcome::Unknown(why) => {
                 let why = match why {
@@ -587,7 +587,7 @@ impl<H> Shard<H> {
                     Unknown::DiskHung => "DISK_HUNG",
                     Unknown::Closed => "NODE_CLOSED",
                 };
-                self.answer(item, Answer::Unknown(why.into()), fx);
+                self.respond(item, Answer::Unknown(why.into()), fx);
             }
         }
         self.release_held(&key, now, env, fx);
@@ -596,9 +596,9 @@ impl<H> Shard<H> {
 
     fn applied(&mut self, item: Item<H>, reply: Option<Record>, index: u64, fx: &mut Vec<Effect<H>>) {
         if world::is_world(item.work.entity().kind()) {
-            fx.push(Effect::WorldMoved(index));
+            fx.push(Effect::WorldChanged(index));
         }
-        self.answer(item, Answer::Done { reply, index }, fx);
+        self.respond(item, Answer::Done { reply, index }, fx);
     }
 
     /// Fails a proposal that the raft thread never accepted, as not applied.
@@ -616,6 +616,6 @@ impl<H> Shard<H> {
             resident.in_flight.pop_front();
             resident.first_seq += 1;
         }
-        self.answer(item, Answer::NotApplied(cause), fx);
+        self.respond(item, Answer::NotApplied(cause), fx);
     }
 }

@@ -2,8 +2,8 @@
 //! "a panic stays in its entity").
 
 use super::{
-    Effect, Input, Item, LoadedAs, Phase, Resident, SWEEP_MAX, SWEEP_MS, Shard, ShardEnv, TROUBLES_MAX,
-    Trouble,
+    Effect, Input, Item, LoadedAs, PANIC_HISTORIES_MAX, PanicHistory, Phase, Resident, SWEEP_MAX, SWEEP_MS,
+    Shard, ShardEnv,
 };
 use crate::call::{Answer, Cause};
 use okno_cluster::api::Lane;
@@ -31,11 +31,11 @@ impl<H> Shard<H> {
             let mut items: VecDeque<Item<H>> = std::mem::take(&mut resident.buffer);
             items.extend(std::mem::take(&mut resident.held).into_iter().map(|held| held.item));
             for item in items {
-                self.answer(item, Answer::NotApplied(Cause::NoLeader), fx);
+                self.respond(item, Answer::NotApplied(Cause::NoLeader), fx);
             }
             self.try_finish(&key, now, env, fx);
         }
-        self.let_in_elsewhere(fx);
+        self.fail_rejections(fx);
     }
 
     /// Starts an activation for a resident that has none.
@@ -46,7 +46,7 @@ impl<H> Shard<H> {
         let buffer = std::mem::take(&mut resident.buffer);
         *resident = Resident { buffer, ..Resident::new(activation, term, now) };
         self.activations.insert(activation, key.clone());
-        self.figures.activations += 1;
+        self.metrics.activations += 1;
         fx.push(Effect::Load { activation, entity: key.clone(), term });
     }
 
@@ -76,18 +76,18 @@ impl<H> Shard<H> {
             }
             LoadedAs::Quarantined(reason) => {
                 // After its release, the entity starts without a panic history.
-                self.troubles.remove(&key);
+                self.panic_histories.remove(&key);
                 Answer::Quarantined(reason)
             }
             LoadedAs::Unusable(reason) => {
-                self.panicked(&key, &reason, now, fx);
+                self.record_panic(&key, &reason, now, fx);
                 Answer::NotApplied(Cause::EntityFailed)
             }
         };
         self.activations.remove(&activation);
         if let Some(resident) = self.entities.remove(&key) {
             for item in resident.buffer {
-                self.turn_away(item, answer.clone(), fx);
+                self.reject_early(item, answer.clone(), fx);
             }
         }
     }
@@ -104,25 +104,25 @@ impl<H> Shard<H> {
         }
         let lane = Lane { shard: self.id, activation };
         // Unsubmitted proposals are the tail of the lane. They are withdrawn and decided again.
-        let kept = self.outgoing.iter().filter(|proposal| proposal.lane == lane).count();
-        let mut again: VecDeque<Item<H>> = VecDeque::with_capacity(kept + resident.deciding.len());
-        if kept > 0 {
+        let unsubmitted = self.outgoing.iter().filter(|proposal| proposal.lane == lane).count();
+        let mut again: VecDeque<Item<H>> = VecDeque::with_capacity(unsubmitted + resident.deciding.len());
+        if unsubmitted > 0 {
             self.outgoing.retain(|proposal| proposal.lane != lane);
-            let from = resident.in_flight.len().saturating_sub(kept);
+            let from = resident.in_flight.len().saturating_sub(unsubmitted);
             let tail = resident.in_flight.split_off(from);
             let first_dropped = resident.first_seq + from as u64;
             resident.failed_seq =
                 Some(resident.failed_seq.map_or(first_dropped, |known| known.min(first_dropped)));
             again.extend(tail.into_iter().flatten().map(|(item, _)| item));
         }
-        let handed_in = resident.proposed() > 0;
+        let submitted = resident.proposed() > 0;
         again.append(&mut resident.deciding);
         again.append(&mut resident.buffer);
         resident.buffer = again;
-        resident.phase = Phase::Leaving { stopped: false, closed: (!handed_in).then_some(0) };
-        self.figures.rebuilds += 1;
+        resident.phase = Phase::Leaving { stopped: false, closed: (!submitted).then_some(0) };
+        self.metrics.rebuilds += 1;
         fx.push(Effect::Stop { activation });
-        if handed_in {
+        if submitted {
             fx.push(Effect::CloseLane(lane));
         }
         self.release_held(key, now, env, fx);
@@ -152,9 +152,9 @@ impl<H> Shard<H> {
             // The actor panicked outside the cell's `catch_unwind`. The work that it was deciding is the
             // likeliest cause.
             let culprit = resident.deciding.pop_front();
-            self.panicked(&key, "the actor ended unexpectedly", now, fx);
+            self.record_panic(&key, "the actor ended unexpectedly", now, fx);
             if let Some(item) = culprit {
-                self.answer(item, Answer::NotApplied(Cause::EntityFailed), fx);
+                self.respond(item, Answer::NotApplied(Cause::EntityFailed), fx);
             }
             self.leave(&key, now, env, fx);
         }
@@ -182,7 +182,7 @@ impl<H> Shard<H> {
         let index = match closed {
             Some(index) => index,
             // This node leads in a later term, so there is no need to wait for the lane's closing marker.
-            None if leads_anew(self.term, resident.term) => 0,
+            None if leads_new_term(self.term, resident.term) => 0,
             None => return,
         };
         resident.phase = Phase::Passing { index };
@@ -192,7 +192,7 @@ impl<H> Shard<H> {
     }
 
     /// Advances the entities that wait for apply or for their backoff to end.
-    pub(super) fn look_at_waiting(&mut self, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
+    pub(super) fn poll_waiting(&mut self, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
         if self.waiting.is_empty() {
             return;
         }
@@ -215,11 +215,11 @@ impl<H> Shard<H> {
         if let Phase::Passing { index } = resident.phase {
             // After a term change, the log may have been truncated below `index` and reach it again only much
             // later.
-            if env.applied().0 < index && !leads_anew(self.term, resident.term) {
+            if env.applied().0 < index && !leads_new_term(self.term, resident.term) {
                 return false;
             }
             self.activations.remove(&resident.activation);
-            let until = self.troubles.get(key).map_or(0, |trouble| trouble.until);
+            let until = self.panic_histories.get(key).map_or(0, |history| history.until);
             resident.phase = Phase::Backoff { until };
         }
         let Phase::Backoff { until } = resident.phase else { return true };
@@ -231,7 +231,7 @@ impl<H> Shard<H> {
         match self.term {
             None => {
                 for item in std::mem::take(&mut resident.buffer) {
-                    self.answer(item, Answer::NotApplied(Cause::NoLeader), fx);
+                    self.respond(item, Answer::NotApplied(Cause::NoLeader), fx);
                 }
                 self.entities.remove(key);
                 true
@@ -246,27 +246,27 @@ impl<H> Shard<H> {
 
     /// Records a panic and sets the backoff. After too many panics, it requests a replicated quarantine,
     /// which closes the entity until it is released.
-    pub(super) fn panicked(&mut self, key: &EntityKey, reason: &str, now: u64, fx: &mut Vec<Effect<H>>) {
-        self.figures.panics += 1;
-        if self.troubles.len() >= TROUBLES_MAX && !self.troubles.contains_key(key) {
+    pub(super) fn record_panic(&mut self, key: &EntityKey, reason: &str, now: u64, fx: &mut Vec<Effect<H>>) {
+        self.metrics.panics += 1;
+        if self.panic_histories.len() >= PANIC_HISTORIES_MAX && !self.panic_histories.contains_key(key) {
             let window = self.settings.panic_window_ms;
-            self.troubles.retain(|_, trouble| trouble.at.last().is_some_and(|at| at + window > now));
-            if self.troubles.len() >= TROUBLES_MAX {
+            self.panic_histories.retain(|_, history| history.at.last().is_some_and(|at| at + window > now));
+            if self.panic_histories.len() >= PANIC_HISTORIES_MAX {
                 let oldest =
-                    self.troubles.iter().min_by_key(|(key, trouble)| (trouble.until, (*key).clone()));
+                    self.panic_histories.iter().min_by_key(|(key, history)| (history.until, (*key).clone()));
                 if let Some(oldest) = oldest.map(|(key, _)| key.clone()) {
-                    self.troubles.remove(&oldest);
+                    self.panic_histories.remove(&oldest);
                 }
             }
         }
         let settings = &self.settings;
-        let trouble: &mut Trouble = self.troubles.entry(key.clone()).or_default();
-        trouble.at.retain(|at| at + settings.panic_window_ms > now);
-        trouble.at.push(now);
-        let doublings = u32::try_from(trouble.at.len() - 1).unwrap_or(u32::MAX).min(16);
+        let history: &mut PanicHistory = self.panic_histories.entry(key.clone()).or_default();
+        history.at.retain(|at| at + settings.panic_window_ms > now);
+        history.at.push(now);
+        let doublings = u32::try_from(history.at.len() - 1).unwrap_or(u32::MAX).min(16);
         let pause = okno_backoff::delay_ms(settings.backoff_min_ms, settings.backoff_max_ms, doublings);
-        trouble.until = now + pause;
-        let count = trouble.at.len();
+        history.until = now + pause;
+        let count = history.at.len();
         tracing::error!(entity = %key, reason, count, "entity failed");
         if count >= settings.panics_max && !key.is_system() {
             fx.push(Effect::Quarantine {
@@ -278,7 +278,7 @@ impl<H> Shard<H> {
 
     /// Passivates idle entities, and the least recently used ones above the limit. It uses the clock
     /// algorithm: each entity is examined in turn and evicted if it was not used since its last examination.
-    pub(super) fn let_go(&mut self, now: u64, fx: &mut Vec<Effect<H>>) {
+    pub(super) fn evict(&mut self, now: u64, fx: &mut Vec<Effect<H>>) {
         let due = now >= self.next_sweep;
         if due {
             self.next_sweep = now + SWEEP_MS;
@@ -297,19 +297,19 @@ impl<H> Shard<H> {
             }
             let idle = now.saturating_sub(resident.last_used) >= self.settings.idle_ms;
             let unused = over && resident.last_used <= seen;
-            if resident.under_way() > 0 || !(idle || unused) {
+            if resident.pending_count() > 0 || !(idle || unused) {
                 resident.shrink();
                 let last_used = resident.last_used;
                 self.sweep.push_back((activation, last_used));
                 continue;
             }
             // This ends the activation as `leave` does, but there is no work to take back.
-            let handed_in = resident.proposed() > 0;
-            resident.phase = Phase::Leaving { stopped: false, closed: (!handed_in).then_some(0) };
+            let submitted = resident.proposed() > 0;
+            resident.phase = Phase::Leaving { stopped: false, closed: (!submitted).then_some(0) };
             self.active -= 1;
-            self.figures.passivations += 1;
+            self.metrics.passivations += 1;
             fx.push(Effect::Stop { activation });
-            if handed_in {
+            if submitted {
                 fx.push(Effect::CloseLane(Lane { shard: self.id, activation }));
             }
         }
@@ -318,7 +318,7 @@ impl<H> Shard<H> {
 
 /// Returns true if this node is a ready leader in a term other than `term`. An entry of the new term has then
 /// been applied, so anything proposed in `term` is either before it in the log or lost.
-fn leads_anew(leads_in: Option<u64>, term: u64) -> bool {
+fn leads_new_term(leads_in: Option<u64>, term: u64) -> bool {
     leads_in.is_some_and(|now| now != term)
 }
 

@@ -30,7 +30,7 @@ pub use turn::{Host, turn};
 use crate::{
     call::{Answer, Cause},
     cell::{CellInput, CellOutput},
-    fatal::End,
+    fatal::FatalError,
     intake::Intake,
     settings::ActorsSection,
     work::Work,
@@ -99,7 +99,7 @@ const TRIES_MAX: u8 = 5;
 /// batches them anyway.
 const TICKETS_MAX: usize = 16;
 /// The maximum number of entities with a panic history. The oldest histories are dropped first.
-const TROUBLES_MAX: usize = 1_024;
+const PANIC_HISTORIES_MAX: usize = 1_024;
 /// The pause before resubmitting proposals that the raft thread had no room for.
 const STALL_MS: u64 = 2;
 /// The interval for checking whether apply has passed a closed lane's last index.
@@ -186,21 +186,21 @@ pub enum Effect<H> {
     Fired(TimerKey, Answer),
     /// The catalogue or directory changed at this index. This effect precedes the response that reports the
     /// change.
-    WorldMoved(u64),
+    WorldChanged(u64),
     Quarantine {
         entity: EntityKey,
         reason: String,
     },
     /// Storage has failed, so this node cannot continue.
-    Fatal(End),
+    Fatal(FatalError),
 }
 
-/// A unit of work. `own` holds its caller if the work has no request id; otherwise the callers are in a
+/// A unit of work. `caller` holds its caller if the work has no request id; otherwise the callers are in a
 /// [`Join`].
 #[derive(Debug)]
 struct Item<H> {
     work: Arc<Work>,
-    own: Option<H>,
+    caller: Option<H>,
     tries: u8,
 }
 
@@ -209,13 +209,13 @@ struct Item<H> {
 struct LeadershipCheck<H> {
     /// The entities that hold such refusals.
     entities: Vec<EntityKey>,
-    at_door: Vec<TurnedAway<H>>,
+    rejected: Vec<EarlyRejection<H>>,
 }
 
 /// Work rejected before it reached an entity, because of replicated time or a quarantine. This is also a
 /// read: a deposed leader may see a stale time or quarantine, so leadership is confirmed first.
 #[derive(Debug)]
-struct TurnedAway<H> {
+struct EarlyRejection<H> {
     item: Item<H>,
     answer: Answer,
     /// The cause to return instead if another attempt of the request exists by then. An earlier attempt may
@@ -287,14 +287,14 @@ impl<H> Resident<H> {
         }
     }
 
-    fn under_way(&self) -> usize {
+    fn pending_count(&self) -> usize {
         self.buffer.len() + self.deciding.len() + self.in_flight.len() + self.held.len()
     }
 
     /// Frees the buffers left by a burst of work. This matters because residents are numerous and mostly
     /// idle.
     fn shrink(&mut self) {
-        if self.under_way() == 0 {
+        if self.pending_count() == 0 {
             self.buffer = VecDeque::new();
             self.deciding = VecDeque::new();
             self.in_flight = VecDeque::new();
@@ -328,14 +328,14 @@ struct Join<H> {
 
 /// Recent panics of one entity.
 #[derive(Debug, Default)]
-struct Trouble {
+struct PanicHistory {
     at: Vec<u64>,
     until: u64,
 }
 
 /// Counters for metrics.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct ShardFigures {
+pub struct ShardMetrics {
     pub residents: usize,
     pub callers: usize,
     pub activations: u64,
@@ -368,7 +368,7 @@ pub struct Shard<H> {
     /// Entities whose refusals have no ReadIndex ticket yet.
     unconfirmed: Vec<EntityKey>,
     /// Early rejections that have no ReadIndex ticket yet. They count towards `callers`, which bounds them.
-    at_door: Vec<TurnedAway<H>>,
+    rejected: Vec<EarlyRejection<H>>,
     tickets: BTreeMap<u64, LeadershipCheck<H>>,
     next_ticket: u64,
     /// The eviction queue (clock algorithm): activations in the order in which they were last examined.
@@ -376,10 +376,10 @@ pub struct Shard<H> {
     next_sweep: u64,
     /// Entities in [`Phase::Passing`] or [`Phase::Backoff`].
     waiting: Vec<EntityKey>,
-    troubles: BTreeMap<EntityKey, Trouble>,
+    panic_histories: BTreeMap<EntityKey, PanicHistory>,
     /// The leader's timestamp, read once per turn.
     stamp: Option<Result<i64, StampError>>,
-    figures: ShardFigures,
+    metrics: ShardMetrics,
 }
 
 impl<H> Shard<H> {
@@ -397,15 +397,15 @@ impl<H> Shard<H> {
             outgoing: Vec::new(),
             stalled_until: 0,
             unconfirmed: Vec::new(),
-            at_door: Vec::new(),
+            rejected: Vec::new(),
             tickets: BTreeMap::new(),
             next_ticket: 1,
             sweep: VecDeque::new(),
             next_sweep: 0,
             waiting: Vec::new(),
-            troubles: BTreeMap::new(),
+            panic_histories: BTreeMap::new(),
             stamp: None,
-            figures: ShardFigures::default(),
+            metrics: ShardMetrics::default(),
         }
     }
 
@@ -414,8 +414,8 @@ impl<H> Shard<H> {
         self.term
     }
 
-    pub fn figures(&self) -> ShardFigures {
-        ShardFigures { residents: self.entities.len(), callers: self.callers, ..self.figures }
+    pub fn metrics(&self) -> ShardMetrics {
+        ShardMetrics { residents: self.entities.len(), callers: self.callers, ..self.metrics }
     }
 
     /// Processes one input. A turn is any number of inputs followed by [`Shard::end_turn`].
@@ -447,14 +447,14 @@ impl<H> Shard<H> {
     /// Ends a turn: advances entities that wait for time or apply, evicts idle ones, and emits the turn's
     /// proposals as one batch.
     pub fn end_turn(&mut self, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
-        self.look_at_waiting(now, env, fx);
-        self.let_go(now, fx);
+        self.poll_waiting(now, env, fx);
+        self.evict(now, fx);
         if !self.outgoing.is_empty() && now >= self.stalled_until {
             fx.push(Effect::Propose(std::mem::take(&mut self.outgoing)));
         }
-        let unconfirmed = !self.unconfirmed.is_empty() || !self.at_door.is_empty();
+        let unconfirmed = !self.unconfirmed.is_empty() || !self.rejected.is_empty();
         if unconfirmed && self.tickets.len() < TICKETS_MAX {
-            self.ask_for_ticket(fx);
+            self.request_ticket(fx);
         }
         self.stamp = None;
     }
@@ -484,9 +484,9 @@ impl<H> Shard<H> {
     }
 
     fn on_internal(&mut self, work: Work, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>) {
-        let item = Item { work: Arc::new(work), own: None, tries: 0 };
+        let item = Item { work: Arc::new(work), caller: None, tries: 0 };
         if self.term.is_none() {
-            return self.answer(item, Answer::NotApplied(Cause::NoLeader), fx);
+            return self.respond(item, Answer::NotApplied(Cause::NoLeader), fx);
         }
         self.admit(item, now, env, fx);
     }
@@ -518,7 +518,7 @@ impl<H> Shard<H> {
     }
 
     fn push_outgoing(&mut self, activation: u64, term: u64, seq: u64, data: Bytes) {
-        self.figures.proposals += 1;
+        self.metrics.proposals += 1;
         self.outgoing.push(Proposal { lane: self.lane(activation), seq, term, data });
     }
 }

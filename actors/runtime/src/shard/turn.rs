@@ -8,7 +8,7 @@ use okno_cluster::api::RoleState;
 pub trait Host<H> {
     fn core(&mut self) -> &mut Shard<H>;
     /// Executes one effect. A result that is available immediately is fed back into the core here.
-    fn carry_out(&mut self, effect: Effect<H>, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>);
+    fn execute(&mut self, effect: Effect<H>, now: u64, env: &dyn ShardEnv, fx: &mut Vec<Effect<H>>);
 }
 
 /// Processes a batch of inputs and executes all resulting effects. A role change that the core has not seen
@@ -31,7 +31,7 @@ pub fn turn<H>(
     core.end_turn(now, env, &mut fx);
     while !fx.is_empty() {
         for effect in std::mem::take(&mut fx) {
-            host.carry_out(effect, now, env, &mut fx);
+            host.execute(effect, now, env, &mut fx);
         }
         host.core().end_turn(now, env, &mut fx);
     }

@@ -3,10 +3,10 @@
 use super::{Clock, inbox::Inboxes, next_event};
 use crate::{
     call::Answer,
-    courier::{Courier, CourierFigures, Effect, Event},
+    courier::{Courier, CourierMetrics, Effect, Event},
     depth::Depths,
-    fatal::End,
-    runtime::{Feed, Own},
+    fatal::FatalError,
+    runtime::{Feed, SystemClient},
     shard::Input,
 };
 use okno_cluster::api::Proposer;
@@ -20,19 +20,19 @@ pub struct CourierTask {
     pub reader: StateReader,
     pub inboxes: Inboxes,
     pub depths: Arc<Depths>,
-    pub own: Own,
+    pub system_client: SystemClient,
     pub clock: Clock,
     pub proposer: Arc<dyn Proposer>,
     pub feed: Feed<Event>,
     /// The event queue. The in-flight limit bounds its delivery results, and `feed` bounds its applied
     /// messages.
     pub queue: tokio::sync::Mutex<mpsc::UnboundedReceiver<Event>>,
-    pub figures: Mutex<CourierFigures>,
+    pub metrics: Mutex<CourierMetrics>,
 }
 
 impl CourierTask {
     /// Runs until the queue closes. Returns `Err` if storage fails.
-    pub async fn run(self: Arc<Self>) -> Result<(), End> {
+    pub async fn run(self: Arc<Self>) -> Result<(), FatalError> {
         let mut queue = self.queue.lock().await;
         let mut core = Courier::new(Arc::clone(&self.depths));
         let mut fx = Vec::new();
@@ -53,27 +53,28 @@ impl CourierTask {
                 _ => {}
             }
             core.on(event, self.clock.now_ms(), &self.reader, &mut fx)
-                .map_err(|error| End::of("courier", &error))?;
+                .map_err(|error| FatalError::of("courier", &error))?;
             for effect in fx.drain(..) {
-                self.carry_out(effect);
+                self.execute(effect);
             }
-            *self.figures.lock() = core.figures();
+            *self.metrics.lock() = core.metrics();
         }
     }
 
-    fn carry_out(&self, effect: Effect) {
+    fn execute(&self, effect: Effect) {
         match effect {
             Effect::Deliver(message) => {
                 let inbox = Arc::clone(self.inboxes.of(&message.key.target));
                 inbox.push(Input::Message(message));
             }
-            Effect::Bury { key, reason } => {
-                let answer = self.own.ask(SystemOp::BuryMessage { message: key.clone(), reason });
+            Effect::DeadLetter { key, reason } => {
+                let answer =
+                    self.system_client.submit(SystemOp::BuryMessage { message: key.clone(), reason });
                 let events = self.feed.events.clone();
                 tokio::spawn(async move {
                     let answer = answer.await.unwrap_or_else(|_| Answer::Unknown("NODE_CLOSED".into()));
                     // The queue is closed only at shutdown.
-                    let _closed = events.send(Event::Buried(key, answer));
+                    let _closed = events.send(Event::DeadLettered(key, answer));
                 });
             }
         }

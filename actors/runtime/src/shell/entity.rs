@@ -10,7 +10,7 @@ use std::sync::Arc;
 
 /// The mailbox capacity. It exceeds the per-entity limits on work in flight, so the mailbox never fills. An
 /// empty mailbox costs nothing.
-pub const MAILBOX: usize = 256;
+pub const MAILBOX_CAPACITY: usize = 256;
 
 pub struct EntityActor {
     pub activation: u64,
@@ -28,7 +28,7 @@ impl EntityActor {
     /// the actor, and would overflow actix's default of sixteen before `started` runs.
     pub fn launch(self) -> Addr<Self> {
         Self::create(|context| {
-            context.set_mailbox_capacity(MAILBOX);
+            context.set_mailbox_capacity(MAILBOX_CAPACITY);
             self
         })
     }

@@ -24,17 +24,17 @@ use tokio::sync::oneshot;
 #[derive(Debug)]
 pub struct Caller {
     answer: oneshot::Sender<Answer>,
-    _place: Option<CallerSlot>,
+    _slot: Option<CallerSlot>,
 }
 
 impl Caller {
     /// Creates a caller for the cluster's own operations, which need no slot.
     pub fn internal() -> (Self, oneshot::Receiver<Answer>) {
         let (answer, receiver) = oneshot::channel();
-        (Self { answer, _place: None }, receiver)
+        (Self { answer, _slot: None }, receiver)
     }
 
-    pub fn tell(self, answer: Answer) {
+    pub fn respond(self, answer: Answer) {
         // The caller may have stopped waiting.
         let _gone = self.answer.send(answer);
     }
@@ -99,12 +99,12 @@ impl Inbox {
 
     /// Reserves a caller slot. Returns `None` if all are taken.
     pub fn caller(&self) -> Option<(Caller, oneshot::Receiver<Answer>)> {
-        let place = CallerSlot(Arc::clone(&self.callers));
+        let slot = CallerSlot(Arc::clone(&self.callers));
         if self.callers.fetch_add(1, Ordering::AcqRel) >= self.callers_max {
             return None;
         }
         let (answer, receiver) = oneshot::channel();
-        Some((Caller { answer, _place: Some(place) }, receiver))
+        Some((Caller { answer, _slot: Some(slot) }, receiver))
     }
 }
 

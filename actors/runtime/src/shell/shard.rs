@@ -8,10 +8,10 @@ use super::{
 use crate::{
     call::Answer,
     cell::CellEnv,
-    fatal::End,
+    fatal::FatalError,
     load::{CellFactory, Loaded},
     runtime::Fatal,
-    shard::{self, Effect, Host, Input, LoadedAs, Shard, ShardEnv, ShardFigures, ShardSettings},
+    shard::{self, Effect, Host, Input, LoadedAs, Shard, ShardEnv, ShardMetrics, ShardSettings},
 };
 use actix::{Actor, ActorContext, Addr, AsyncContext, Context, SpawnHandle, StreamHandler};
 use ahash::AHashMap;
@@ -55,7 +55,7 @@ pub struct Shards {
     system: actix::System,
     thread: Option<JoinHandle<()>>,
     inboxes: Inboxes,
-    figures: Arc<[Mutex<ShardFigures>]>,
+    metrics: Arc<[Mutex<ShardMetrics>]>,
 }
 
 impl Shards {
@@ -66,20 +66,21 @@ impl Shards {
             let port: Arc<dyn okno_cluster::api::ShardPort> = Arc::clone(inbox) as _;
             start.proposer.register(u16::try_from(id).unwrap_or(u16::MAX), port);
         }
-        let figures: Arc<[Mutex<ShardFigures>]> =
-            inboxes.iter().map(|_| Mutex::new(ShardFigures::default())).collect();
+        let metrics: Arc<[Mutex<ShardMetrics>]> =
+            inboxes.iter().map(|_| Mutex::new(ShardMetrics::default())).collect();
         let (started, ready) = std::sync::mpsc::channel();
-        let shown = Arc::clone(&figures);
+        let shared_metrics = Arc::clone(&metrics);
         let thread = std::thread::Builder::new().name("okno-actors".into()).spawn(move || {
             let runner = actix::System::new();
             runner.block_on(async {
                 let arbiters: Vec<_> = (0..start.arbiters.max(1)).map(|_| actix::Arbiter::new()).collect();
                 let start = Arc::new(start);
                 for (id, inbox) in start.inboxes.iter().enumerate() {
-                    let (start, inbox, shown) = (Arc::clone(&start), Arc::clone(inbox), Arc::clone(&shown));
+                    let (start, inbox, shared_metrics) =
+                        (Arc::clone(&start), Arc::clone(inbox), Arc::clone(&shared_metrics));
                     let arbiter = arbiters[id % arbiters.len()].handle();
                     ShardActor::start_in_arbiter(&arbiter, move |context| {
-                        ShardActor::new(id, inbox, start, shown, context)
+                        ShardActor::new(id, inbox, start, shared_metrics, context)
                     });
                 }
             });
@@ -90,11 +91,11 @@ impl Shards {
             }
         })?;
         let system = ready.recv().map_err(|_| std::io::Error::other("the actor system did not start"))?;
-        Ok(Self { system, thread: Some(thread), inboxes, figures })
+        Ok(Self { system, thread: Some(thread), inboxes, metrics })
     }
 
-    pub fn figures(&self) -> Vec<ShardFigures> {
-        self.figures.iter().map(|one| *one.lock()).collect()
+    pub fn metrics(&self) -> Vec<ShardMetrics> {
+        self.metrics.iter().map(|one| *one.lock()).collect()
     }
 
     /// Stops the shards and arbiters. Callers that still wait get an unknown outcome.
@@ -138,7 +139,7 @@ struct ShardActor {
     id: usize,
     inbox: Arc<Inbox>,
     start: Arc<ShardsStart>,
-    shown: Arc<[Mutex<ShardFigures>]>,
+    shared_metrics: Arc<[Mutex<ShardMetrics>]>,
     actors: AHashMap<u64, Addr<EntityActor>>,
     /// The due time and handle of the timer that wakes an idle shard.
     wake: Option<(u64, SpawnHandle)>,
@@ -154,7 +155,7 @@ impl Drop for ShardActor {
     fn drop(&mut self) {
         if std::thread::panicking() {
             // This is a bug outside any entity. The shard's callers are lost with it, so the process exits.
-            (self.start.fatal)(End::Failed(format!("shard {} panicked", self.id)));
+            (self.start.fatal)(FatalError::Failed(format!("shard {} panicked", self.id)));
         }
     }
 }
@@ -164,7 +165,7 @@ impl ShardActor {
         id: usize,
         inbox: Arc<Inbox>,
         start: Arc<ShardsStart>,
-        shown: Arc<[Mutex<ShardFigures>]>,
+        shared_metrics: Arc<[Mutex<ShardMetrics>]>,
         context: &mut Context<Self>,
     ) -> Self {
         context.add_stream(Batches(Arc::clone(&inbox)));
@@ -173,7 +174,7 @@ impl ShardActor {
             id,
             inbox,
             start,
-            shown,
+            shared_metrics,
             actors: AHashMap::new(),
             wake: None,
             closed: false,
@@ -188,7 +189,7 @@ impl ShardActor {
         self.inbox.last_turn_ms.store(now, Ordering::Release);
         self.inbox.turns.fetch_add(1, Ordering::Relaxed);
         shard::turn(self, start.proposer.role(), inputs, now, &env);
-        *self.shown[self.id].lock() = self.core.figures();
+        *self.shared_metrics[self.id].lock() = self.core.metrics();
         self.schedule(now, context);
     }
 
@@ -209,7 +210,7 @@ impl ShardActor {
             Ok(Loaded::Quarantined(reason)) => LoadedAs::Quarantined(reason),
             Ok(Loaded::Unusable(reason)) => LoadedAs::Unusable(reason),
             Err(error) => {
-                fx.push(Effect::Fatal(End::of(format_args!("loading {entity}"), &error)));
+                fx.push(Effect::Fatal(FatalError::of(format_args!("loading {entity}"), &error)));
                 LoadedAs::Unusable(error.to_string())
             }
         }
@@ -238,7 +239,7 @@ impl Host<Caller> for ShardActor {
         &mut self.core
     }
 
-    fn carry_out(
+    fn execute(
         &mut self,
         effect: Effect<Caller>,
         now: u64,
@@ -259,7 +260,7 @@ impl Host<Caller> for ShardActor {
                     self.core.on(Input::NotProposed { proposals, error }, now, env, fx);
                 }
             }
-            Effect::Answer(caller, answer) => caller.tell(answer),
+            Effect::Answer(caller, answer) => caller.respond(answer),
             Effect::Confirm(ticket) => {
                 self.start.proposer.confirm_leadership(u16::try_from(self.id).unwrap_or(u16::MAX), ticket);
             }
@@ -277,7 +278,7 @@ impl Host<Caller> for ShardActor {
             Effect::CloseLane(lane) => self.start.proposer.close_lane(lane),
             Effect::Delivered(key, answer) => self.start.sinks.delivered(key, answer),
             Effect::Fired(key, answer) => self.start.sinks.fired(key, answer),
-            Effect::WorldMoved(index) => self.start.env.worlds.require(index),
+            Effect::WorldChanged(index) => self.start.env.worlds.require(index),
             Effect::Quarantine { entity, reason } => {
                 self.start.sinks.system(SystemOp::Quarantine { entity, reason });
             }

@@ -1,7 +1,7 @@
 //! One-for-one supervision of tasks. A task that panics is restarted with exponential backoff. If it keeps
 //! panicking, the process exits and systemd restarts it.
 
-use crate::{cell::panic_text, fatal::End, runtime::Fatal};
+use crate::{cell::panic_text, fatal::FatalError, runtime::Fatal};
 use futures::FutureExt;
 use std::{
     future::Future,
@@ -21,7 +21,7 @@ const PAUSE_MAX: Duration = Duration::from_secs(5);
 pub async fn supervise<F, T>(name: &'static str, stop: CancellationToken, fatal: Fatal, mut make: F)
 where
     F: FnMut() -> T,
-    T: Future<Output = Result<(), End>>,
+    T: Future<Output = Result<(), FatalError>>,
 {
     let mut restarts: Vec<Instant> = Vec::new();
     loop {
@@ -39,7 +39,7 @@ where
         restarts.push(Instant::now());
         if restarts.len() > RESTARTS_MAX {
             let text = format!("{name} panicked {} times within {WINDOW:?}", restarts.len());
-            return fatal(End::Failed(text));
+            return fatal(FatalError::Failed(text));
         }
         let doublings = u32::try_from(restarts.len() - 1).unwrap_or(0);
         tokio::select! {

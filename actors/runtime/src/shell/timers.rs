@@ -3,11 +3,11 @@
 use super::{Clock, inbox::Inboxes, next_event};
 use crate::{
     call::Answer,
-    fatal::End,
-    runtime::{Feed, Own},
+    fatal::FatalError,
+    runtime::{Feed, SystemClient},
     shard::Input,
     sys,
-    timers::{Effect, Event, Scanner, TimerFigures, TimerReads},
+    timers::{Effect, Event, Scanner, TimerMetrics, TimerReads},
 };
 use okno_cluster::api::Proposer;
 use okno_storage::{
@@ -39,8 +39,8 @@ impl TimerReads for Reads<'_> {
         self.0.proposer.stamp().ok()
     }
 
-    fn marked_ms(&self) -> Result<Option<i64>, StorageError> {
-        sys::marked_ms(&self.0.reader.view())
+    fn last_marker_ms(&self) -> Result<Option<i64>, StorageError> {
+        sys::last_marker_ms(&self.0.reader.view())
     }
 }
 
@@ -49,18 +49,18 @@ pub struct ScannerTask {
     pub reader: StateReader,
     pub proposer: Arc<dyn Proposer>,
     pub inboxes: Inboxes,
-    pub own: Own,
+    pub system_client: SystemClient,
     pub clock: Clock,
     pub marker_every_ms: i64,
     pub feed: Feed<Event>,
     /// The event queue. The in-flight limit bounds its results, and `feed` bounds its new timers.
     pub queue: tokio::sync::Mutex<mpsc::UnboundedReceiver<Event>>,
-    pub figures: Mutex<TimerFigures>,
+    pub metrics: Mutex<TimerMetrics>,
 }
 
 impl ScannerTask {
     /// Runs until the queue closes. Returns `Err` if storage fails.
-    pub async fn run(self: Arc<Self>) -> Result<(), End> {
+    pub async fn run(self: Arc<Self>) -> Result<(), FatalError> {
         let mut queue = self.queue.lock().await;
         let reads = Reads(&self);
         let mut core = Scanner::new(self.marker_every_ms);
@@ -81,32 +81,31 @@ impl ScannerTask {
                 _ => {}
             }
             core.on(event, self.clock.now_ms(), &reads, &mut fx)
-                .map_err(|error| End::of("timer scanner", &error))?;
+                .map_err(|error| FatalError::of("timer scanner", &error))?;
             for effect in fx.drain(..) {
-                self.carry_out(effect);
+                self.execute(effect);
             }
-            *self.figures.lock() = core.figures(&reads);
+            *self.metrics.lock() = core.metrics(&reads);
         }
     }
 
-    fn carry_out(&self, effect: Effect) {
+    fn execute(&self, effect: Effect) {
         match effect {
             Effect::Fire(key) => {
                 let inbox = Arc::clone(self.inboxes.of(&key.entity));
                 inbox.push(Input::Timer(key));
             }
-            Effect::Time => self.ask(SystemOp::Time, |_| Event::TimeDone),
-            Effect::Purge { before_ms } => self.ask(SystemOp::PurgeRequests { before_ms }, |answer| {
+            Effect::Time => self.submit(SystemOp::Time, |_| Event::TimeDone),
+            Effect::Purge { before_ms } => self.submit(SystemOp::PurgeRequests { before_ms }, |answer| {
                 Event::PurgeDone(matches!(answer, Answer::Done { .. }))
             }),
-            Effect::Marker => {
-                self.ask(SystemOp::Marker, |answer| Event::MarkerDone(matches!(answer, Answer::Done { .. })))
-            }
+            Effect::Marker => self
+                .submit(SystemOp::Marker, |answer| Event::MarkerDone(matches!(answer, Answer::Done { .. }))),
         }
     }
 
-    fn ask(&self, op: SystemOp, then: fn(Answer) -> Event) {
-        let answer = self.own.ask(op);
+    fn submit(&self, op: SystemOp, then: fn(Answer) -> Event) {
+        let answer = self.system_client.submit(op);
         let events = self.feed.events.clone();
         tokio::spawn(async move {
             let answer = answer.await.unwrap_or_else(|_| Answer::Unknown("NODE_CLOSED".into()));

@@ -4,30 +4,30 @@
 use okno_domain::{
     case,
     channel::{
-        Counts, Event, Inbox, LetterState, MessageState, Move, Outgoing, Part, Reply, Root,
-        notes::{Noted, Outside, Past, Poller},
+        Counts, Event, InboundRecord, InboundState, MessageState, Move, Outgoing, Part, Reply, Root,
+        notes::{EndedMessage, ExternalState, NoteResult, Poller},
     },
     entity::{EntityRef, Kind},
-    exchange::{BodyRef, ChannelAnswer, Content, Letter, Outcome},
+    exchange::{BodyRef, ChannelAnswer, Content, InboundMessage, Outcome},
     file::FileId,
     level,
     message::Message,
 };
-use okno_runtime::codec::{self, What};
+use okno_runtime::codec::{self, RecordKind};
 use okno_storage::commit::Record;
 use serde::Serialize;
 use std::sync::Arc;
 
 const AT_MS: i64 = 1_772_420_400_000;
 
-fn record(what: What, value: &impl Serialize) -> Record {
+fn record(what: RecordKind, value: &impl Serialize) -> Record {
     codec::encode_at(what, level::STATE, value).expect("small, and of this level")
 }
 
 pub fn records() -> Vec<Record> {
     let source = EntityRef { kind: Kind::Case, id: "a".into() };
     let (body, files) = (BodyRef::of(&source, 1, &Content(b"sent".to_vec())), vec![FileId([7; 32])]);
-    let outside = Outside {
+    let outside = ExternalState {
         ids: vec!["out-1".into()],
         left: Some(body.clone()),
         files: files.clone(),
@@ -58,7 +58,7 @@ pub fn records() -> Vec<Record> {
         outside,
     });
     let (id, case, kind) = ("a.1".to_owned(), "a".to_owned(), "extract".to_owned());
-    let past = Arc::new(Past {
+    let past = Arc::new(EndedMessage {
         number: 3,
         id: id.clone(),
         case,
@@ -69,7 +69,7 @@ pub fn records() -> Vec<Record> {
     });
     let poller =
         Some(Poller { queue: "q".into(), connector: "smev-1".into(), holder: "h".into(), until_ms: AT_MS });
-    let letter = Letter {
+    let letter = InboundMessage {
         number: 3,
         outside_id: "out-2".into(),
         kind: kind.clone(),
@@ -79,9 +79,9 @@ pub fn records() -> Vec<Record> {
         connector: "smev-1".into(),
         files: files.clone(),
     };
-    let Letter { number, outside_id, subject, received_ms, connector, .. } = letter.clone();
-    let state = LetterState::Routing { case: "a".into() };
-    let inbox = Inbox {
+    let InboundMessage { number, outside_id, subject, received_ms, connector, .. } = letter.clone();
+    let state = InboundState::Routing { case: "a".into() };
+    let inbox = InboundRecord {
         number,
         outside_id,
         about: "a".into(),
@@ -128,14 +128,14 @@ pub fn records() -> Vec<Record> {
     let parts = [Part::Message(message), Part::Letter(Arc::new(inbox)), Part::Past(past)];
     let messages = [Message::ChannelAnswer(Box::new(answer)), Message::ChannelLetter(Box::new(letter))];
     let root = Root { poller, counts: Counts { awaiting: 1, ..Counts::default() }, ..Root::default() };
-    let noted = Noted { reason: String::new(), duplicate: true, id, kind, ended: true };
+    let noted = NoteResult { reason: String::new(), duplicate: true, id, kind, ended: true };
     let mut records = vec![
-        record(What::Root(Kind::Channel), &root),
-        record(What::Reply(Kind::Channel), &Reply::Noted(vec![noted])),
-        record(What::Part(Kind::Case), &case::Part::Exchange(Arc::new(exchange))),
+        record(RecordKind::Root(Kind::Channel), &root),
+        record(RecordKind::Reply(Kind::Channel), &Reply::Noted(vec![noted])),
+        record(RecordKind::Part(Kind::Case), &case::Part::Exchange(Arc::new(exchange))),
     ];
-    records.extend(events.iter().map(|event| record(What::Event(Kind::Channel), event)));
-    records.extend(parts.iter().map(|part| record(What::Part(Kind::Channel), part)));
-    records.extend(messages.iter().map(|message| record(What::Message, message)));
+    records.extend(events.iter().map(|event| record(RecordKind::Event(Kind::Channel), event)));
+    records.extend(parts.iter().map(|part| record(RecordKind::Part(Kind::Channel), part)));
+    records.extend(messages.iter().map(|message| record(RecordKind::Message, message)));
     records
 }

@@ -106,7 +106,7 @@ impl<E: Registered> Bench<E> {
 
     /// Applies a proposed commit to the store and asserts that it took effect.
     pub fn apply(&mut self, data: &bytes::Bytes) {
-        let index = self.store.mark().index + 1;
+        let index = self.store.position().index + 1;
         let slice = self.store.apply(&[entry(index, 1, data.clone())], index).expect("applies");
         assert_eq!(slice.entries[0].outcome, Outcome::Applied);
     }

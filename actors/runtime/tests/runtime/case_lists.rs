@@ -10,7 +10,7 @@ use okno_domain::{
     catalogue::{self, Holiday},
     entity::{EntityRef, Kind, Principal},
     ids, level,
-    people::{Applicant, AuthorisedRepresentative, Contact, Person, PersonName, PowerOfAttorney, TypedName},
+    people::{Applicant, AuthorisedRepresentative, Contact, NameQuery, Person, PersonName, PowerOfAttorney},
     registry::AnyCommand,
 };
 use okno_runtime::{CallResult, CaseFilter, SystemResult};
@@ -44,7 +44,7 @@ async fn give(world: &World, by: &Principal, id: &str, command: Command) {
 }
 
 fn by_name(text: &str) -> CaseFilter {
-    CaseFilter::Name { office: "tikhaya".into(), name: TypedName::parse(text).expect("letters") }
+    CaseFilter::Name { office: "tikhaya".into(), name: NameQuery::parse(text).expect("letters") }
 }
 
 fn by_phone() -> CaseFilter {
@@ -60,7 +60,7 @@ fn found(world: &World, filter: &CaseFilter, size: usize) -> Vec<String> {
     let (mut found, mut after) = (Vec::new(), None);
     loop {
         let page = world.runtime.query.list_cases(filter, after.as_ref(), size).expect("readable");
-        assert!(!page.lost && page.cases.len() <= size);
+        assert!(!page.cursor_lost && page.cases.len() <= size);
         found.extend(page.cases.into_iter().map(|read| read.value.id().to_owned()));
         after = page.next;
         let Some(place) = &after else { return found };
@@ -73,7 +73,7 @@ fn found(world: &World, filter: &CaseFilter, size: usize) -> Vec<String> {
 #[tokio::test(flavor = "multi_thread")]
 async fn cases_are_found_by_name_telephone_and_officer() {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     let anna_one = open(&world, vec![person("Образцова Анна Петровна")]).await;
     let pyotr = open(&world, vec![person("Образцов Пётр")]).await;
     let anna_two = open(&world, vec![person("Образцова Анна Петровна")]).await;
@@ -105,7 +105,7 @@ async fn cases_are_found_by_name_telephone_and_officer() {
     }
     assert_eq!(found(&world, &by_name("никто"), 3), Vec::<String>::new());
     let elsewhere =
-        CaseFilter::Name { office: "tikhay".into(), name: TypedName::parse("обр").expect("letters") };
+        CaseFilter::Name { office: "tikhay".into(), name: NameQuery::parse("обр").expect("letters") };
     assert_eq!(found(&world, &elsewhere, 3), Vec::<String>::new());
 
     // A correction moves the case in its lists, which invalidates a cursor that pointed to it.
@@ -113,7 +113,7 @@ async fn cases_are_found_by_name_telephone_and_officer() {
     let applicants = vec![Arc::new(person("Правильный Пётр"))];
     give(&world, &anna(), &pyotr, Command::CorrectApplicants { applicants, reason: String::new() }).await;
     let next = world.runtime.query.list_cases(&by_name("обр"), first.next.as_ref(), 1).expect("readable");
-    assert!(next.lost && next.cases.is_empty());
+    assert!(next.cursor_lost && next.cases.is_empty());
     assert_eq!(found(&world, &by_name("прав"), 1), std::slice::from_ref(&pyotr));
     assert!(!found(&world, &by_name("обр"), 1).contains(&pyotr));
 
@@ -127,7 +127,7 @@ async fn cases_are_found_by_name_telephone_and_officer() {
 #[tokio::test(flavor = "multi_thread")]
 async fn older_cases_get_their_rows() {
     let world = World::on(Node::start_at(level::BASE), settings(1));
-    world.furnish().await;
+    world.seed().await;
     let mut cases = Vec::new();
     for _ in 0..3 {
         cases.push(open(&world, vec![person("Образцов Пётр")]).await);
@@ -172,7 +172,7 @@ async fn older_cases_get_their_rows() {
 #[tokio::test(flavor = "multi_thread")]
 async fn cases_are_counted_anew_by_another_calendar() {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     let mut cases = BTreeSet::new();
     for _ in 0..5 {
         let case = open(&world, vec![person("Образцов Пётр")]).await;
@@ -180,14 +180,14 @@ async fn cases_are_counted_anew_by_another_calendar() {
         cases.insert(case);
     }
     let draft = open(&world, vec![person("Образцов Пётр")]).await;
-    let behind = || {
-        let (mut behind, mut place) = (BTreeSet::new(), None);
+    let miscounted = || {
+        let (mut miscounted, mut place) = (BTreeSet::new(), None);
         loop {
             let (some, next) = world.runtime.query.miscounted_cases(place.as_ref(), 2).expect("readable");
-            behind.extend(some);
+            miscounted.extend(some);
             place = next;
             if place.is_none() {
-                return behind;
+                return miscounted;
             }
         }
     };
@@ -196,7 +196,7 @@ async fn cases_are_counted_anew_by_another_calendar() {
         case.head().due.as_ref().expect("accepted").deadlines.ready.date
     };
     let on = |day| found(&world, &CaseFilter::Deadline { from: day, to: day, office: None }, 2);
-    assert_eq!(behind(), BTreeSet::new(), "they were counted by this calendar");
+    assert_eq!(miscounted(), BTreeSet::new(), "they were counted by this calendar");
     let first = cases.first().expect("five");
     let before = due(first);
     assert_eq!(on(before).len(), 5);
@@ -207,22 +207,22 @@ async fn cases_are_counted_anew_by_another_calendar() {
     let load = catalogue::Load { calendars: vec![Arc::new(calendar)], ..catalogue::Load::default() };
     let region = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.into() };
     world.done(&admin(), &region, AnyCommand::Catalogue(catalogue::Command::Load(load))).await;
-    assert_eq!(behind(), cases);
+    assert_eq!(miscounted(), cases);
     let node = Principal { kind: "node".into(), id: "1".into() };
     for case in &cases {
         give(&world, &node, case, Command::Recount).await;
     }
-    assert_eq!(behind(), BTreeSet::new());
+    assert_eq!(miscounted(), BTreeSet::new());
     assert!(due(first) > before && on(before).is_empty());
     assert_eq!(on(due(first)).into_iter().collect::<BTreeSet<_>>(), cases);
     assert!(!cases.contains(&draft));
 
     // The node's completion marker is stored beside the catalogue and does not change its version.
     let now = world.runtime.query.world();
-    let basis = now.catalogue.days_basis(&now.directory);
-    assert_eq!(now.catalogue.days_counted(), None);
+    let basis = now.catalogue.deadline_basis(&now.directory);
+    assert_eq!(now.catalogue.recounted_basis(), None);
     world.done(&node, &region, AnyCommand::Catalogue(catalogue::Command::DaysCounted(basis))).await;
-    let told = Arc::clone(&world.runtime.query.world().catalogue);
-    assert_eq!((told.days_counted(), told.version()), (Some(basis), now.catalogue.version()));
+    let updated = Arc::clone(&world.runtime.query.world().catalogue);
+    assert_eq!((updated.recounted_basis(), updated.version()), (Some(basis), now.catalogue.version()));
     world.stop().await;
 }

@@ -18,7 +18,7 @@ use goldenscript::{Command, Runner};
 use okno_domain::message::Message as DomainMessage;
 use okno_runtime::{
     cell::{AnyCell, CellInput, CellOutput},
-    codec::{What, encode},
+    codec::{RecordKind, encode},
     load::cell_of,
     work::Work,
 };
@@ -50,7 +50,7 @@ impl Script {
                 show(&mut out, seq, &commit, reply.is_some());
                 self.proposed.push(data);
             }
-            CellOutput::Refused { refusal, decided_on, at_once, spoiled } => {
+            CellOutput::Refused { refusal, decided_on, immediate: at_once, needs_rebuild: spoiled } => {
                 let how = match (at_once, spoiled) {
                     (true, _) => " at once",
                     (_, true) => " spoiled",
@@ -60,7 +60,7 @@ impl Script {
             }
             CellOutput::NotNow(cause) => writeln!(out, "not now: {}", cause.code()).expect("a string"),
             CellOutput::Failed { reason } => writeln!(out, "failed: {reason}").expect("a string"),
-            CellOutput::Blind { end: reason } => writeln!(out, "blind: {reason}").expect("a string"),
+            CellOutput::Fatal { end: reason } => writeln!(out, "blind: {reason}").expect("a string"),
         }
         out
     }
@@ -163,7 +163,7 @@ impl Runner for Script {
                     key: MessageKey { target, source: source.clone(), commit: id, place: 0 },
                     hops: args.lookup_parse("hops")?.unwrap_or(0),
                     answers,
-                    record: encode(What::Message, &content).expect("small"),
+                    record: encode(RecordKind::Message, &content).expect("small"),
                 };
                 // Put the message in the outbox, so that it can be consumed.
                 let mut commit = crate::node::time_commit(1, self.messages, START_MS);
@@ -232,7 +232,7 @@ impl Runner for Script {
                         hops: 0,
                         answers: None,
                         record: encode(
-                            What::Message,
+                            RecordKind::Message,
                             &DomainMessage::CaseOpened { ticket: crate::probe::ticket() },
                         )
                         .expect("small"),

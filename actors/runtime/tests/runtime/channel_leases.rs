@@ -7,7 +7,7 @@ use okno_domain::{
     case::{self, State, Step},
     catalogue::{self, SourceFile},
     channel::{
-        Channel, Command, Exchanged, MessageState, Outgoing, Reply, Said, Take, Token, Verdict, files,
+        Channel, Command, Exchanged, MessageState, Outgoing, Reply, Take, Token, Verdict, VerdictKind, files,
     },
     entity::{EntityRef, Kind, Principal},
     exchange::Content,
@@ -16,7 +16,7 @@ use okno_domain::{
 };
 use okno_runtime::{
     call::CallResult,
-    channels::{Ask, Delivered, KeeperFigures, LeaderAnswer},
+    channels::{DeliveryMetrics, DeliveryRef, LeaderRequest, LeaderResponse},
 };
 use std::time::{Duration, Instant};
 
@@ -41,9 +41,9 @@ fn channel() -> EntityRef {
     EntityRef { kind: Kind::Channel, id: "egrn".into() }
 }
 
-async fn furnished() -> World {
+async fn seeded_world() -> World {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     let module = files::read(&SourceFile::new("egrn.toml", MODULE)).expect("a good module");
     let configure = Command::Configure { settings: Box::new(module.settings) };
     world.done(&admin(), &channel(), AnyCommand::Channel(configure)).await;
@@ -54,7 +54,7 @@ async fn furnished() -> World {
 }
 
 /// Creates a case whose outbound request is in the channel's backlog.
-async fn case_that_asks(world: &World) -> EntityRef {
+async fn case_with_request(world: &World) -> EntityRef {
     let case = world.open(None).await;
     for kind in ["application", "passport"] {
         let add = case::Command::AddDocument {
@@ -69,9 +69,11 @@ async fn case_that_asks(world: &World) -> EntityRef {
     let accept = case::Command::Advance { step: Step::Accept };
     world.done(&anna(), &case, AnyCommand::Case(accept)).await;
     let body =
-        case::AskBody { subject: "Выписка".into(), key: String::new(), body: Content(b"?".to_vec()) };
-    let ask = case::Command::Ask { code: "extract".into(), bodies: vec![body] };
-    world.done(&anna(), &case, AnyCommand::Case(ask)).await;
+        case::RequestBody {
+            subject: "Выписка".into(), key: String::new(), body: Content(b"?".to_vec())
+        };
+    let request = case::Command::Ask { code: "extract".into(), bodies: vec![body] };
+    world.done(&anna(), &case, AnyCommand::Case(request)).await;
     eventually("the request is in the backlog", || message_of(world, &case).map(drop)).await;
     case
 }
@@ -94,18 +96,18 @@ async fn exchange(world: &World, verdicts: Vec<Verdict>, messages: u16) -> Resul
 }
 
 /// Takes one message.
-async fn taken(world: &World) -> Delivered {
+async fn taken(world: &World) -> DeliveryRef {
     let handed = exchange(world, Vec::new(), 1).await.expect("there is one").handed;
     assert_eq!(handed.len(), 1);
     let MessageState::Out { token, .. } = handed[0].state else { panic!("{:?}", handed[0]) };
-    Delivered { id: handed[0].id.clone(), token }
+    DeliveryRef { id: handed[0].id.clone(), token }
 }
 
 /// Completes a delivery. Returns an empty string on success, or the reason code of the rejection. A call
 /// whose results are all rejected is refused as a whole.
 async fn complete(world: &World, id: &str, token: Token) -> String {
-    let said = Said::Complete { summary: "готово".into(), body: Some(Content(b"!".to_vec())) };
-    match exchange(world, vec![Verdict { id: id.into(), token, said }], 0).await {
+    let result = VerdictKind::Complete { summary: "готово".into(), body: Some(Content(b"!".to_vec())) };
+    match exchange(world, vec![Verdict { id: id.into(), token, said: result }], 0).await {
         Ok(exchanged) => {
             assert_eq!(exchanged.results.len(), 1);
             exchanged.results[0].reason.clone()
@@ -114,13 +116,13 @@ async fn complete(world: &World, id: &str, token: Token) -> String {
     }
 }
 
-async fn asked(world: &World, ask: Ask) -> Option<LeaderAnswer> {
-    world.runtime.channels.ask(ask, Instant::now() + Duration::from_secs(20)).await
+async fn request_leader(world: &World, request: LeaderRequest) -> Option<LeaderResponse> {
+    world.runtime.channels.request(request, Instant::now() + Duration::from_secs(20)).await
 }
 
-fn acknowledge(connector: &str, delivery: &Delivered) -> Ask {
+fn acknowledge(connector: &str, delivery: &DeliveryRef) -> LeaderRequest {
     let deliveries = vec![delivery.clone()];
-    Ask::Acknowledge { channel: "egrn".into(), connector: connector.into(), deliveries }
+    LeaderRequest::Acknowledge { channel: "egrn".into(), connector: connector.into(), deliveries }
 }
 
 async fn answered(world: &World, case: &EntityRef) {
@@ -134,8 +136,8 @@ async fn answered(world: &World, case: &EntityRef) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn what_nobody_acknowledges_comes_back_and_the_old_token_counts_no_longer() {
-    let world = furnished().await;
-    let case = case_that_asks(&world).await;
+    let world = seeded_world().await;
+    let case = case_with_request(&world).await;
     let first = taken(&world).await;
     let channel = eventually("the delivery lapses", || {
         let channel = applied::<Channel>(&world.log.reader, "egrn");
@@ -148,12 +150,12 @@ async fn what_nobody_acknowledges_comes_back_and_the_old_token_counts_no_longer(
     let second = taken(&world).await;
     assert_eq!(second.id, first.id, "the same message");
     assert!(second.token > first.token);
-    let foreign = asked(&world, acknowledge("egrn-2", &second)).await;
-    assert_eq!(foreign, Some(LeaderAnswer::Acknowledged(vec![LEASE_FOREIGN.code.into()])));
-    let late = asked(&world, acknowledge(CONNECTOR, &first)).await;
-    assert_eq!(late, Some(LeaderAnswer::Acknowledged(vec![DELIVERY_LOST.code.into()])));
-    let heard = asked(&world, acknowledge(CONNECTOR, &second)).await;
-    assert_eq!(heard, Some(LeaderAnswer::Acknowledged(vec![String::new()])));
+    let foreign = request_leader(&world, acknowledge("egrn-2", &second)).await;
+    assert_eq!(foreign, Some(LeaderResponse::Acknowledged(vec![LEASE_FOREIGN.code.into()])));
+    let late = request_leader(&world, acknowledge(CONNECTOR, &first)).await;
+    assert_eq!(late, Some(LeaderResponse::Acknowledged(vec![DELIVERY_LOST.code.into()])));
+    let heard = request_leader(&world, acknowledge(CONNECTOR, &second)).await;
+    assert_eq!(heard, Some(LeaderResponse::Acknowledged(vec![String::new()])));
     assert_eq!(complete(&world, &second.id, second.token).await, "");
     answered(&world, &case).await;
     world.stop().await;
@@ -161,35 +163,36 @@ async fn what_nobody_acknowledges_comes_back_and_the_old_token_counts_no_longer(
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_new_leader_grants_what_is_out_a_full_work_time() {
-    let world = furnished().await;
-    let case = case_that_asks(&world).await;
+    let world = seeded_world().await;
+    let case = case_with_request(&world).await;
     let held = taken(&world).await;
     assert_eq!(
-        asked(&world, acknowledge(CONNECTOR, &held)).await,
-        Some(LeaderAnswer::Acknowledged(vec![String::new()]))
+        request_leader(&world, acknowledge(CONNECTOR, &held)).await,
+        Some(LeaderResponse::Acknowledged(vec![String::new()]))
     );
     world.log.lose_leadership(false);
     eventually("who leads no longer keeps nothing", || {
-        world.runtime.channels.figures().is_empty().then_some(())
+        world.runtime.channels.metrics().is_empty().then_some(())
     })
     .await;
     let soon = Instant::now() + Duration::from_millis(200);
-    assert_eq!(world.runtime.channels.ask(acknowledge(CONNECTOR, &held), soon).await, None);
+    assert_eq!(world.runtime.channels.request(acknowledge(CONNECTOR, &held), soon).await, None);
 
     world.log.win_leadership();
-    let one = |delivered, working| vec![KeeperFigures { channel: "egrn".into(), delivered, working }];
-    eventually("the new leader keeps it", || (world.runtime.channels.figures() == one(0, 1)).then_some(()))
+    let one = |delivered, working| vec![DeliveryMetrics { channel: "egrn".into(), delivered, working }];
+    eventually("the new leader keeps it", || (world.runtime.channels.metrics() == one(0, 1)).then_some(()))
         .await;
     // Let another delivery expire meanwhile, to prove that the acknowledgement timeout has passed.
-    let other = case_that_asks(&world).await;
+    let other = case_with_request(&world).await;
     let silent = taken(&world).await;
     eventually("the silent delivery lapses", || {
         (applied::<Channel>(&world.log.reader, "egrn").head().account.lapses.total() == 1).then_some(())
     })
     .await;
-    let holds = Ask::Holds { channel: "egrn".into(), connector: CONNECTOR.into(), delivery: held.clone() };
+    let holds =
+        LeaderRequest::Holds { channel: "egrn".into(), connector: CONNECTOR.into(), delivery: held.clone() };
     let place = message_of(&world, &case).expect("it is out").sequence;
-    assert_eq!(asked(&world, holds).await, Some(LeaderAnswer::Holds(Ok(place))));
+    assert_eq!(request_leader(&world, holds).await, Some(LeaderResponse::Holds(Ok(place))));
     assert_eq!(complete(&world, &held.id, held.token).await, "", "a token of the leader before");
     answered(&world, &case).await;
 

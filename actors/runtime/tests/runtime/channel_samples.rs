@@ -3,9 +3,9 @@
 
 use okno_domain::{
     case, catalogue,
-    channel::{self, Event, LetterState, MessageState, Move},
+    channel::{self, Event, InboundState, MessageState, Move},
     entity::{EntityRef, Kind, Principal},
-    exchange::{self, BodyRef, ChannelAnswer, ChannelRequest, Content, Letter},
+    exchange::{self, BodyRef, ChannelAnswer, ChannelRequest, Content, InboundMessage},
     message::Message,
 };
 use serde::Serialize;
@@ -38,12 +38,12 @@ pub fn others(to: &mut impl Samples) {
     let process = catalogue::Process {
         module: "egrn".into(),
         service: "paper".into(),
-        asks: vec![catalogue::Ask {
+        asks: vec![catalogue::GroupSpec {
             code: "extract".into(),
             title: catalogue::Text { ru: "Выписка".into(), en: "Extract".into() },
-            requests: vec![catalogue::AskRequest { channel: "egrn".into(), kind: "extract".into() }],
+            requests: vec![catalogue::RequestSpec { channel: "egrn".into(), kind: "extract".into() }],
             wait: catalogue::Wait::All,
-            order: catalogue::AskOrder::Sequential,
+            order: catalogue::SendOrder::Sequential,
             blocking: true,
             mandatory: false,
             expires_ms: Some(86_400_000),
@@ -79,7 +79,7 @@ pub fn others(to: &mut impl Samples) {
         connector: "egrn-1".into(),
         files: Vec::new(),
     };
-    let letter = Letter {
+    let letter = InboundMessage {
         number: 3,
         outside_id: "out-1".into(),
         kind: "notice".into(),
@@ -131,29 +131,29 @@ pub fn others(to: &mut impl Samples) {
         forgotten: false,
         files: Vec::new(),
     });
-    let asking = Arc::new(case::Asking {
+    let asking = Arc::new(case::RequestGroup {
         number: 1,
         code: "extract".into(),
         wait: catalogue::Wait::Any,
-        order: catalogue::AskOrder::Parallel,
+        order: catalogue::SendOrder::Parallel,
         blocking: true,
         requests: vec![1],
         asked_ms: AT_MS,
-        state: case::AskingState::Satisfied { at_ms: AT_MS },
+        state: case::GroupState::Satisfied { at_ms: AT_MS },
     });
-    let taken = Arc::new(case::CaseLetter {
+    let taken = Arc::new(case::CaseInbound {
         number: 1,
         channel: "egrn".into(),
         letter,
         taken_ms: AT_MS,
         forgotten: true,
     });
-    let dealt = case::Dealt {
+    let dealt = case::ExchangeUpdate {
         asking: Some(asking.clone()),
         exchanges: vec![exchange.clone()],
         requests: Vec::new(),
         records: Vec::new(),
-        life: Some(case::Life::Accepted),
+        life: Some(case::Lifecycle::Accepted),
     };
     for event in [
         case::Event::Asked(Box::new(dealt.clone())),
@@ -212,7 +212,7 @@ pub fn own(to: &mut impl Samples) {
         })
     };
 
-    let account = channel::Account {
+    let account = channel::FlowState {
         breaker: channel::Breaker::Open { until_ms: AT_MS, trips: 2 },
         paced_us: 7,
         alarm_ms: Some(AT_MS),
@@ -249,7 +249,7 @@ pub fn own(to: &mut impl Samples) {
         ..channel::Settings::default()
     });
     let letter = |state| {
-        Arc::new(channel::Inbox {
+        Arc::new(channel::InboundRecord {
             number: 3,
             outside_id: "out-1".into(),
             about: "a.1".into(),
@@ -262,17 +262,17 @@ pub fn own(to: &mut impl Samples) {
             files: Vec::new(),
         })
     };
-    let dropped = LetterState::Dropped {
+    let dropped = InboundState::Dropped {
         reason: "не наше".into(),
         by: Principal { kind: "operator".into(), id: "anna".into() },
         at_ms: AT_MS,
     };
     for event in [
         Event::Configured { settings: settings.clone(), version: 1 },
-        Event::LetterMoved { letter: letter(LetterState::Routing { case: "a".into() }) },
-        Event::LetterMoved { letter: letter(LetterState::Taken { case: "a".into(), at_ms: AT_MS }) },
+        Event::LetterMoved { letter: letter(InboundState::Routing { case: "a".into() }) },
+        Event::LetterMoved { letter: letter(InboundState::Taken { case: "a".into(), at_ms: AT_MS }) },
         Event::LetterMoved {
-            letter: letter(LetterState::Parked { reason: "CASE_UNKNOWN".into(), since_ms: AT_MS }),
+            letter: letter(InboundState::Parked { reason: "CASE_UNKNOWN".into(), since_ms: AT_MS }),
         },
         Event::LetterMoved { letter: letter(dropped.clone()) },
         Event::Steered { mode: channel::Mode::Draining, reason: "заменяем".into() },
@@ -341,7 +341,7 @@ pub fn own(to: &mut impl Samples) {
         channel::Reply::Received { results: vec![received] },
         channel::Reply::Steered { mode: channel::Mode::Open },
         channel::Reply::Moved { count: 1, left: 2 },
-        channel::Reply::Letter(letter(LetterState::Routing { case: "a".into() })),
+        channel::Reply::Letter(letter(InboundState::Routing { case: "a".into() })),
     ] {
         to.add(Sample::Reply, &reply);
     }

@@ -30,7 +30,7 @@ use okno_domain::{
 };
 use okno_runtime::{
     cell::CellOutput,
-    codec::{self, What},
+    codec::{self, RecordKind},
     sys::{PowerNote, PowerState, SysEvent, SysRoot},
 };
 use okno_storage::{
@@ -40,37 +40,37 @@ use okno_storage::{
 use serde::{Serialize, de::DeserializeOwned};
 use std::{collections::BTreeMap, fs, path::PathBuf, sync::Arc};
 
-fn name(what: What) -> String {
+fn name(what: RecordKind) -> String {
     let (what, kind) = match what {
-        What::Root(kind) => ("root", Some(kind)),
-        What::Part(kind) => ("part", Some(kind)),
-        What::Event(kind) => ("event", Some(kind)),
-        What::Reply(kind) => ("reply", Some(kind)),
-        What::Message => ("message", None),
-        What::Refusal => ("refusal", None),
-        What::Timers => ("timers", None),
-        What::SystemRoot => ("system-root", None),
-        What::SystemEvent => ("system-event", None),
-        What::SystemReply => ("system-reply", None),
-        What::PowerNote => ("power-note", None),
-        What::Body => ("body", None),
+        RecordKind::Root(kind) => ("root", Some(kind)),
+        RecordKind::Part(kind) => ("part", Some(kind)),
+        RecordKind::Event(kind) => ("event", Some(kind)),
+        RecordKind::Reply(kind) => ("reply", Some(kind)),
+        RecordKind::Message => ("message", None),
+        RecordKind::Refusal => ("refusal", None),
+        RecordKind::Timers => ("timers", None),
+        RecordKind::SystemRoot => ("system-root", None),
+        RecordKind::SystemEvent => ("system-event", None),
+        RecordKind::SystemReply => ("system-reply", None),
+        RecordKind::PowerNote => ("power-note", None),
+        RecordKind::Body => ("body", None),
     };
     kind.map_or(what.to_owned(), |kind| format!("{}-{what}", kind.name()))
 }
 
-fn all() -> Vec<What> {
-    let of_kinds = Kind::ALL
-        .iter()
-        .flat_map(|kind| [What::Root(*kind), What::Part(*kind), What::Event(*kind), What::Reply(*kind)]);
+fn all() -> Vec<RecordKind> {
+    let of_kinds = Kind::ALL.iter().flat_map(|kind| {
+        [RecordKind::Root(*kind), RecordKind::Part(*kind), RecordKind::Event(*kind), RecordKind::Reply(*kind)]
+    });
     let common = [
-        What::Message,
-        What::Refusal,
-        What::Timers,
-        What::SystemRoot,
-        What::SystemEvent,
-        What::SystemReply,
-        What::PowerNote,
-        What::Body,
+        RecordKind::Message,
+        RecordKind::Refusal,
+        RecordKind::Timers,
+        RecordKind::SystemRoot,
+        RecordKind::SystemEvent,
+        RecordKind::SystemReply,
+        RecordKind::PowerNote,
+        RecordKind::Body,
     ];
     of_kinds.chain(common).collect()
 }
@@ -81,7 +81,7 @@ fn folder() -> PathBuf {
 
 /// Identifies one of the golden files of a record type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Of {
+enum GoldenFile {
     /// The first version.
     First,
     /// The variants that were added to the first version at the first release's level.
@@ -90,7 +90,7 @@ enum Of {
     Level(u32),
 }
 
-impl Of {
+impl GoldenFile {
     /// Returns the feature level at which these records are written.
     fn level(self) -> u32 {
         match self {
@@ -99,7 +99,7 @@ impl Of {
         }
     }
 
-    fn path(self, what: What) -> PathBuf {
+    fn path(self, what: RecordKind) -> PathBuf {
         let name = name(what);
         folder().join(match self {
             Self::First => format!("{name}.v1.hex"),
@@ -109,42 +109,50 @@ impl Of {
     }
 }
 
-/// The record types that have an [`Of::Base`] file. The domain's own golden file pins each queue record; here
+/// The record types that have an [`GoldenFile::Base`] file. The domain's own golden file pins each queue record; here
 /// the queue has only the records written when a ticket is taken.
-const GROWN: [What; 9] = [
-    What::Message,
-    What::Event(Kind::Case),
-    What::Part(Kind::Case),
-    What::Reply(Kind::Case),
-    What::Event(Kind::Catalogue),
-    What::Part(Kind::Catalogue),
-    What::Event(Kind::Queue),
-    What::Part(Kind::Queue),
-    What::Reply(Kind::Queue),
+const EXTENDED: [RecordKind; 9] = [
+    RecordKind::Message,
+    RecordKind::Event(Kind::Case),
+    RecordKind::Part(Kind::Case),
+    RecordKind::Reply(Kind::Case),
+    RecordKind::Event(Kind::Catalogue),
+    RecordKind::Part(Kind::Catalogue),
+    RecordKind::Event(Kind::Queue),
+    RecordKind::Part(Kind::Queue),
+    RecordKind::Reply(Kind::Queue),
 ];
 
 /// Decodes a record by its type and re-encodes it at `level`.
-fn again(what: What, level: u32, record: &Record) -> Record {
-    fn turn<T: Serialize + DeserializeOwned>(what: What, level: u32, record: &Record) -> Record {
+fn reencode(what: RecordKind, level: u32, record: &Record) -> Record {
+    fn round_trip<T: Serialize + DeserializeOwned>(what: RecordKind, level: u32, record: &Record) -> Record {
         let value: T = codec::decode(what, record).unwrap_or_else(|error| panic!("{what:?}: {error}"));
         codec::encode_at(what, level, &value).expect("small")
     }
     match what {
-        What::Root(kind) => with_kind!(kind, E => turn::<<E as Entity>::Root>(what, level, record)),
-        What::Part(kind) => with_kind!(kind, E => turn::<<E as Entity>::Part>(what, level, record)),
-        What::Event(kind) => with_kind!(kind, E => turn::<<E as Entity>::Event>(what, level, record)),
-        What::Reply(kind) => with_kind!(kind, E => turn::<<E as Entity>::Reply>(what, level, record)),
-        What::Message => turn::<Message>(what, level, record),
-        What::Refusal => turn::<Refusal>(what, level, record),
-        What::SystemRoot => turn::<SysRoot>(what, level, record),
-        What::SystemEvent => turn::<SysEvent>(what, level, record),
-        What::SystemReply => turn::<()>(what, level, record),
-        What::PowerNote => turn::<PowerNote>(what, level, record),
-        What::Body => {
-            let bytes = codec::kept(record).expect("proven");
-            Record { tag: what.tag(), body: codec::keep(&bytes) }
+        RecordKind::Root(kind) => {
+            with_kind!(kind, E => round_trip::<<E as Entity>::Root>(what, level, record))
         }
-        What::Timers => {
+        RecordKind::Part(kind) => {
+            with_kind!(kind, E => round_trip::<<E as Entity>::Part>(what, level, record))
+        }
+        RecordKind::Event(kind) => {
+            with_kind!(kind, E => round_trip::<<E as Entity>::Event>(what, level, record))
+        }
+        RecordKind::Reply(kind) => {
+            with_kind!(kind, E => round_trip::<<E as Entity>::Reply>(what, level, record))
+        }
+        RecordKind::Message => round_trip::<Message>(what, level, record),
+        RecordKind::Refusal => round_trip::<Refusal>(what, level, record),
+        RecordKind::SystemRoot => round_trip::<SysRoot>(what, level, record),
+        RecordKind::SystemEvent => round_trip::<SysEvent>(what, level, record),
+        RecordKind::SystemReply => round_trip::<()>(what, level, record),
+        RecordKind::PowerNote => round_trip::<PowerNote>(what, level, record),
+        RecordKind::Body => {
+            let bytes = codec::decode_payload(record).expect("proven");
+            Record { tag: what.tag(), body: codec::encode_payload(&bytes) }
+        }
+        RecordKind::Timers => {
             let entity = EntityKey::parse("case/golden").expect("a good key");
             let timers = codec::decode_timers(&entity, record).expect("readable");
             codec::encode_timers(&timers).expect("small")
@@ -154,7 +162,7 @@ fn again(what: What, level: u32, record: &Record) -> Record {
 
 /// The records that this binary writes for a fixed history, by record type.
 #[derive(Default)]
-struct Written(BTreeMap<String, (What, Vec<Record>)>);
+struct Written(BTreeMap<String, (RecordKind, Vec<Record>)>);
 
 impl Written {
     fn add(&mut self, record: Record) {
@@ -209,9 +217,12 @@ fn take_ticket(written: &mut Written, level: u32) {
 }
 
 /// Returns the feature level that introduced a record type's entity kind.
-fn since(what: What) -> u32 {
+fn since(what: RecordKind) -> u32 {
     match what {
-        What::Root(kind) | What::Part(kind) | What::Event(kind) | What::Reply(kind) => match kind {
+        RecordKind::Root(kind)
+        | RecordKind::Part(kind)
+        | RecordKind::Event(kind)
+        | RecordKind::Reply(kind) => match kind {
             Kind::Account | Kind::Draft => 4,
             Kind::Case | Kind::Queue | Kind::Catalogue | Kind::Directory | Kind::Channel => BASE,
             Kind::Mark | Kind::Feed | Kind::Reporting | Kind::Signatory => 7,
@@ -362,10 +373,10 @@ fn written(level: u32) -> Written {
         Message::TicketLinked { ticket: ticket.clone() },
         Message::Refused { reason: "TICKET_UNKNOWN".into(), of: Box::new(Message::CaseOpened { ticket }) },
     ] {
-        written.add(codec::encode(What::Message, &message).expect("small"));
+        written.add(codec::encode(RecordKind::Message, &message).expect("small"));
     }
-    written.add(codec::encode(What::Refusal, &crate::probe::refusal("EXAMPLE")).expect("small"));
-    written.add(codec::encode(What::SystemRoot, &SysRoot { events: 3 }).expect("small"));
+    written.add(codec::encode(RecordKind::Refusal, &crate::probe::refusal("EXAMPLE")).expect("small"));
+    written.add(codec::encode(RecordKind::SystemRoot, &SysRoot { events: 3 }).expect("small"));
     for event in [
         SysEvent::Quarantined { entity: "case/a".into(), reason: "panic".into() },
         SysEvent::Released { entity: "case/a".into() },
@@ -376,15 +387,15 @@ fn written(level: u32) -> Written {
         },
         SysEvent::LevelRaised { level: 2 },
     ] {
-        written.add(codec::encode(What::SystemEvent, &event).expect("small"));
+        written.add(codec::encode(RecordKind::SystemEvent, &event).expect("small"));
     }
-    written.add(codec::encode(What::SystemReply, &()).expect("small"));
+    written.add(codec::encode(RecordKind::SystemReply, &()).expect("small"));
     let note = PowerNote {
         short: [(1, PowerState::OnBattery), (3, PowerState::Failing)].into(),
         russian: "Сеть пропала".into(),
         english: "mains lost".into(),
     };
-    written.add(codec::encode(What::PowerNote, &note).expect("small"));
+    written.add(codec::encode(RecordKind::PowerNote, &note).expect("small"));
     written.add(timers(&[("deadline-near", START_MS), ("deadline-passed", -5)], (4, 1_030)));
     written
 }
@@ -393,16 +404,16 @@ fn written(level: u32) -> Written {
 impl Samples for Written {
     fn add<T: Serialize>(&mut self, sample: Sample, value: &T) {
         let what = match sample {
-            Sample::Root => What::Root(Kind::Channel),
-            Sample::Part => What::Part(Kind::Channel),
-            Sample::Event => What::Event(Kind::Channel),
-            Sample::Reply => What::Reply(Kind::Channel),
-            Sample::Message => What::Message,
-            Sample::CaseEvent => What::Event(Kind::Case),
-            Sample::CasePart => What::Part(Kind::Case),
-            Sample::CaseReply => What::Reply(Kind::Case),
-            Sample::CatalogueEvent => What::Event(Kind::Catalogue),
-            Sample::CataloguePart => What::Part(Kind::Catalogue),
+            Sample::Root => RecordKind::Root(Kind::Channel),
+            Sample::Part => RecordKind::Part(Kind::Channel),
+            Sample::Event => RecordKind::Event(Kind::Channel),
+            Sample::Reply => RecordKind::Reply(Kind::Channel),
+            Sample::Message => RecordKind::Message,
+            Sample::CaseEvent => RecordKind::Event(Kind::Case),
+            Sample::CasePart => RecordKind::Part(Kind::Case),
+            Sample::CaseReply => RecordKind::Reply(Kind::Case),
+            Sample::CatalogueEvent => RecordKind::Event(Kind::Catalogue),
+            Sample::CataloguePart => RecordKind::Part(Kind::Catalogue),
         };
         Written::add(self, codec::encode(what, value).expect("small"));
     }
@@ -426,23 +437,24 @@ fn open_at(level: u32) -> AnyCommand {
 fn every_record_is_as_it_always_was() {
     let mut first = written(BASE);
     channel_samples::own(&mut first);
-    first.add(Record { tag: What::Body.tag(), body: codec::keep("привет".as_bytes()) });
+    first.add(Record { tag: RecordKind::Body.tag(), body: codec::encode_payload("привет".as_bytes()) });
     for what in all().into_iter().filter(|what| since(*what) == BASE) {
         // Tickets in formats older than the first release are still read but no longer written.
-        let of_queue = [What::Root, What::Part, What::Event, What::Reply].map(|what| what(Kind::Queue));
+        let of_queue = [RecordKind::Root, RecordKind::Part, RecordKind::Event, RecordKind::Reply]
+            .map(|what| what(Kind::Queue));
         if !of_queue.contains(&what) {
-            compare(what, Of::First, &first);
+            compare(what, GoldenFile::First, &first);
         }
-        turn(what, Of::First);
+        round_trip(what, GoldenFile::First);
     }
     let mut base = Written::default();
     channel_samples::others(&mut base);
     take_ticket(&mut base, BASE);
-    for what in GROWN {
-        compare(what, Of::Base, &base);
-        turn(what, Of::Base);
+    for what in EXTENDED {
+        compare(what, GoldenFile::Base, &base);
+        round_trip(what, GoldenFile::Base);
     }
-    let mut files = all().into_iter().filter(|what| since(*what) == BASE).count() + GROWN.len();
+    let mut files = all().into_iter().filter(|what| since(*what) == BASE).count() + EXTENDED.len();
     for level in BASE + 1..=FEATURE_LEVEL {
         let [before, written] = [level - 1, level].map(|level| {
             let mut written = written(level);
@@ -450,7 +462,7 @@ fn every_record_is_as_it_always_was() {
             if level > BASE {
                 sign_in(&mut written, level);
             }
-            if level >= okno_domain::level::PAPERS {
+            if level >= okno_domain::level::DOCUMENTS {
                 crate::form_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::notice_samples::add(&mut written);
                 crate::scan_samples::records().into_iter().for_each(|record| written.add(record));
@@ -470,17 +482,18 @@ fn every_record_is_as_it_always_was() {
             }
             // Some samples are encoded at the level that introduced them, so re-encode them.
             for (what, records) in written.0.values_mut() {
-                records.iter_mut().for_each(|record| *record = again(*what, level, record));
+                records.iter_mut().for_each(|record| *record = reencode(*what, level, record));
             }
             written
         });
         // Timers and payloads have one format for all levels and entity kinds.
-        let own = written.0.iter().filter(|(_, (what, _))| !matches!(what, What::Timers | What::Body));
+        let own =
+            written.0.iter().filter(|(_, (what, _))| !matches!(what, RecordKind::Timers | RecordKind::Body));
         for (name, (what, records)) in own {
             let bodies = |records: &[Record]| records.iter().map(|one| one.body.clone()).collect::<Vec<_>>();
             if before.0.get(name).is_none_or(|(_, earlier)| bodies(earlier) != bodies(records)) {
-                compare(*what, Of::Level(level), &written);
-                turn(*what, Of::Level(level));
+                compare(*what, GoldenFile::Level(level), &written);
+                round_trip(*what, GoldenFile::Level(level));
                 files += 1;
             }
         }
@@ -490,32 +503,32 @@ fn every_record_is_as_it_always_was() {
 }
 
 /// Asserts that the records written today match the golden file.
-fn compare(what: What, of: Of, written: &Written) {
+fn compare(what: RecordKind, of: GoldenFile, written: &Written) {
     let (_, records) = written.0.get(&name(what)).unwrap_or_else(|| panic!("no sample of {what:?}"));
     let fresh: String = records.iter().map(|record| hex::encode(&record.body) + "\n").collect();
     let path = of.path(what);
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() && !path.exists() {
         fs::write(&path, &fresh).expect("the golden folder is writable");
     }
-    let kept = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
-    assert_eq!(kept, fresh, "{}: the bytes changed; that takes a new level", path.display());
+    let golden = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    assert_eq!(golden, fresh, "{}: the bytes changed; that takes a new level", path.display());
 }
 
 /// Asserts that each record in the golden file decodes and re-encodes to the same bytes.
-fn turn(what: What, of: Of) {
+fn round_trip(what: RecordKind, of: GoldenFile) {
     let path = of.path(what);
-    let kept = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
+    let golden = fs::read_to_string(&path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     let version = if of.level() == BASE { codec::FIRST_VERSION } else { of.level() as u16 };
-    for line in kept.lines() {
+    for line in golden.lines() {
         let tag = RecordTag { kind: what.number(), version };
         let record = Record { tag, body: hex::decode(line).expect("hexadecimal").into() };
-        assert_eq!(again(what, of.level(), &record), record, "{}", path.display());
+        assert_eq!(reencode(what, of.level(), &record), record, "{}", path.display());
     }
 }
 
 #[test]
 fn numbers_are_never_reused() {
-    let mut numbers: Vec<u16> = all().into_iter().map(What::number).collect();
+    let mut numbers: Vec<u16> = all().into_iter().map(RecordKind::number).collect();
     numbers.sort_unstable();
     numbers.dedup();
     assert_eq!(numbers.len(), all().len());
@@ -524,22 +537,22 @@ fn numbers_are_never_reused() {
 
 #[test]
 fn what_cannot_be_read_is_an_error() {
-    let good =
-        codec::encode(What::Message, &Message::CaseOpened { ticket: crate::probe::ticket() }).expect("small");
+    let good = codec::encode(RecordKind::Message, &Message::CaseOpened { ticket: crate::probe::ticket() })
+        .expect("small");
     let mut newer = good.clone();
     newer.tag.version = 2;
     assert!(matches!(
-        codec::decode::<Message>(What::Message, &newer),
+        codec::decode::<Message>(RecordKind::Message, &newer),
         Err(codec::CodecError::Newer { version: 2, .. })
     ));
     assert!(matches!(
-        codec::decode::<Message>(What::Refusal, &good),
+        codec::decode::<Message>(RecordKind::Refusal, &good),
         Err(codec::CodecError::WrongType { .. })
     ));
     for len in 0..good.body.len() {
         let cut = Record { tag: good.tag, body: good.body.slice(..len) };
         assert!(matches!(
-            codec::decode::<Message>(What::Message, &cut),
+            codec::decode::<Message>(RecordKind::Message, &cut),
             Err(codec::CodecError::Malformed { .. })
         ));
     }
@@ -547,8 +560,8 @@ fn what_cannot_be_read_is_an_error() {
     longer.push(0);
     let longer = Record { tag: good.tag, body: longer.into() };
     assert!(matches!(
-        codec::decode::<Message>(What::Message, &longer),
+        codec::decode::<Message>(RecordKind::Message, &longer),
         Err(codec::CodecError::Malformed { .. })
     ));
-    assert!(codec::encode(What::Message, &vec![0_u8; 300_000]).is_none(), "larger than any commit");
+    assert!(codec::encode(RecordKind::Message, &vec![0_u8; 300_000]).is_none(), "larger than any commit");
 }

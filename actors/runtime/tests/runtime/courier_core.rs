@@ -90,7 +90,7 @@ fn delivered(fx: &[Effect]) -> Vec<(String, u64)> {
     fx.iter()
         .map(|effect| match effect {
             Effect::Deliver(message) => (message.key.target.to_string(), message.key.commit.counter),
-            Effect::Bury { key, .. } => (format!("bury {}", key.target), key.commit.counter),
+            Effect::DeadLetter { key, .. } => (format!("bury {}", key.target), key.commit.counter),
         })
         .collect()
 }
@@ -109,8 +109,8 @@ fn one_of_a_pair_at_a_time_in_order() {
     assert_eq!(delivered(&bench.deliver(&first)), [("case/e2".into(), 11)]);
     assert_eq!(delivered(&bench.deliver(&second)), []);
     assert_eq!(delivered(&bench.deliver(&other)), []);
-    assert_eq!(bench.courier.figures().pairs, 0);
-    assert_eq!(bench.depths.figures(), (0, 0));
+    assert_eq!(bench.courier.metrics().pairs, 0);
+    assert_eq!(bench.depths.metrics(), (0, 0));
 }
 
 #[test]
@@ -122,13 +122,13 @@ fn a_backlog_is_rows_not_memory() {
     for counter in 2..=count {
         assert_eq!(delivered(&bench.send(&message(1, 2, counter))), []);
     }
-    assert_eq!(bench.depths.figures().1, count as u32);
+    assert_eq!(bench.depths.metrics().1, count as u32);
     for counter in 1..=count {
         assert_eq!(next, [("case/e2".into(), counter)]);
         next = delivered(&bench.deliver(&message(1, 2, counter)));
     }
     assert_eq!(next, []);
-    assert_eq!(bench.depths.figures(), (0, 0));
+    assert_eq!(bench.depths.metrics(), (0, 0));
 }
 
 #[test]
@@ -136,13 +136,13 @@ fn rows_read_before_the_stream_tells_of_them_are_taken_in_once() {
     let mut bench = Bench::new();
     bench.lead();
     // Send one more than fits in memory, so that the rest is read from the outbox.
-    let told = PAIR_MAX as u64 + 1;
+    let notified = PAIR_MAX as u64 + 1;
     let mut next = delivered(&bench.send(&message(1, 2, 1)));
-    for counter in 2..=told {
+    for counter in 2..=notified {
         bench.send(&message(1, 2, counter));
     }
     // These are already applied, but their notification is late.
-    let ahead: Vec<Message> = (told + 1..told + 4).map(|counter| message(1, 2, counter)).collect();
+    let ahead: Vec<Message> = (notified + 1..notified + 4).map(|counter| message(1, 2, counter)).collect();
     for message in &ahead {
         bench.outbox.0.insert(message.key.clone(), message.clone());
     }
@@ -150,16 +150,16 @@ fn rows_read_before_the_stream_tells_of_them_are_taken_in_once() {
         assert_eq!(next, [("case/e2".into(), counter)]);
         next = delivered(&bench.deliver(&message(1, 2, counter)));
     }
-    assert_eq!(bench.depths.figures().1, 4, "all that wait are counted");
+    assert_eq!(bench.depths.metrics().1, 4, "all that wait are counted");
     assert_eq!(delivered(&bench.on(Event::Sent(ahead.clone()))), []);
-    assert_eq!(bench.depths.figures().1, 4, "and once");
-    for counter in told..told + 4 {
+    assert_eq!(bench.depths.metrics().1, 4, "and once");
+    for counter in notified..notified + 4 {
         assert_eq!(next, [("case/e2".into(), counter)]);
         next = delivered(&bench.deliver(&message(1, 2, counter)));
     }
     assert_eq!(next, []);
-    assert_eq!(bench.courier.figures().pairs, 0);
-    assert_eq!(bench.depths.figures(), (0, 0), "nothing is left of the count");
+    assert_eq!(bench.courier.metrics().pairs, 0);
+    assert_eq!(bench.depths.metrics(), (0, 0), "nothing is left of the count");
 }
 
 #[test]
@@ -170,7 +170,7 @@ fn a_full_house_waits_for_answers_not_for_time() {
     for n in 0..count {
         bench.send(&message(10 + n, 2, n + 1));
     }
-    assert_eq!(bench.courier.figures().in_flight, IN_FLIGHT_MAX);
+    assert_eq!(bench.courier.metrics().in_flight, IN_FLIGHT_MAX);
     assert_eq!(bench.courier.next_wake(bench.now), None, "no time makes room");
     assert_eq!(delivered(&bench.on(Event::Tick)), []);
     assert_eq!(delivered(&bench.deliver(&message(10, 2, 1))), [("case/e2".into(), count)]);
@@ -196,9 +196,9 @@ fn what_fails_too_often_is_buried() {
     }
     assert_eq!(delivered(&fx), [("bury case/e2".into(), 1)]);
     bench.outbox.0.remove(&bad.key);
-    let fx = bench.on(Event::Buried(bad.key.clone(), Answer::Done { reply: None, index: 5 }));
+    let fx = bench.on(Event::DeadLettered(bad.key.clone(), Answer::Done { reply: None, index: 5 }));
     assert_eq!(delivered(&fx), [("case/e2".into(), 2)], "those behind it go on");
-    assert_eq!(bench.courier.figures().buried, 1);
+    assert_eq!(bench.courier.metrics().dead_lettered, 1);
 }
 
 #[test]
@@ -219,8 +219,8 @@ fn what_is_not_the_messages_fault_is_not_counted() {
     // A quarantined target parks the message until some quarantine changes.
     assert_eq!(bench.on(Event::Delivered(waiting.key.clone(), Answer::Quarantined("why".into()))), []);
     assert_eq!(bench.courier.next_wake(bench.now), None);
-    assert_eq!(bench.courier.figures().parked, 1);
-    assert_eq!(delivered(&bench.on(Event::QuarantineMoved)), [("case/e2".into(), 1)]);
+    assert_eq!(bench.courier.metrics().parked, 1);
+    assert_eq!(delivered(&bench.on(Event::QuarantineChanged)), [("case/e2".into(), 1)]);
     // Losing leadership drops all state. The next term finds the message again.
     assert_eq!(bench.on(Event::Role(None)), []);
     assert_eq!(bench.on(Event::Delivered(waiting.key.clone(), Answer::NotApplied(Cause::NoLeader))), []);
@@ -235,21 +235,21 @@ fn a_quarantine_that_ended_before_its_answer_came_parks_nothing() {
     bench.lead();
     let waiting = message(1, 2, 1);
     assert_eq!(delivered(&bench.send(&waiting)), [("case/e2".into(), 1)]);
-    assert_eq!(bench.on(Event::QuarantineMoved), []);
+    assert_eq!(bench.on(Event::QuarantineChanged), []);
     let quarantined = || Event::Delivered(waiting.key.clone(), Answer::Quarantined("why".into()));
     assert_eq!(bench.on(quarantined()), []);
-    assert_eq!(bench.courier.figures().parked, 0);
+    assert_eq!(bench.courier.metrics().parked, 0);
     bench.now = bench.courier.next_wake(bench.now).expect("it is tried again");
     assert_eq!(delivered(&bench.on(Event::Tick)), [("case/e2".into(), 1)]);
     // No quarantine has changed since the resend, so the pair is parked now.
     assert_eq!(bench.on(quarantined()), []);
-    assert_eq!(bench.courier.figures().parked, 1);
+    assert_eq!(bench.courier.metrics().parked, 1);
     // A message in flight during a rescan may have been sent before a quarantine changed.
-    assert_eq!(delivered(&bench.on(Event::QuarantineMoved)), [("case/e2".into(), 1)]);
-    assert_eq!(bench.on(Event::QuarantineMoved), []);
+    assert_eq!(delivered(&bench.on(Event::QuarantineChanged)), [("case/e2".into(), 1)]);
+    assert_eq!(bench.on(Event::QuarantineChanged), []);
     assert_eq!(bench.on(Event::Missed), []);
     assert_eq!(bench.on(quarantined()), []);
-    assert_eq!(bench.courier.figures().parked, 0);
+    assert_eq!(bench.courier.metrics().parked, 0);
 }
 
 #[test]
@@ -321,6 +321,6 @@ proptest! {
         for order in arrived.values() {
             prop_assert!(order.is_sorted(), "out of order: {order:?}");
         }
-        prop_assert_eq!(bench.depths.figures(), (0, 0));
+        prop_assert_eq!(bench.depths.metrics(), (0, 0));
     }
 }

@@ -21,7 +21,7 @@ fn person(id: &str, name: &str) -> Command {
 async fn the_journal_tells_who_changed_an_entry_since_a_version() {
     let world = World::new();
     // Versions 1 to 3: an office, a window, and anna.
-    world.furnish().await;
+    world.seed().await;
     let put = async |by: &Principal, command: Command| {
         let target = EntityRef { kind: Kind::Directory, id: ENTITY_ID.into() };
         world.done(by, &target, AnyCommand::Directory(command)).await;

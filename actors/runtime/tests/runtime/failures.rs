@@ -6,7 +6,7 @@ use crate::{
 };
 use okno_runtime::{
     Answer, CallResult, RuntimeSettings, ShardSettings, SystemResult,
-    sys::{OwnEvent, PowerNote, PowerState},
+    sys::{PowerNote, PowerState, SystemJournalEvent},
 };
 use okno_storage::commit::{EntityKey, SystemOp};
 use std::time::{Duration, Instant};
@@ -94,7 +94,7 @@ async fn quarantine_and_release() {
         world.run(&probe("-sender"), "put s 1; send directory/probe-bad").await,
         CallResult::Done { .. }
     ));
-    eventually("the courier has parked it", || (world.runtime.figures().courier.parked == 1).then_some(()))
+    eventually("the courier has parked it", || (world.runtime.metrics().courier.parked == 1).then_some(()))
         .await;
     let info = world.runtime.query.entity_info(&key).expect("readable");
     assert_eq!(info.waiting.len(), 1);
@@ -133,7 +133,7 @@ async fn quarantine_and_release() {
     let state = applied::<Probe>(&world.log.reader, "probe-bad");
     assert_eq!(state.parts.keys().collect::<Vec<_>>(), ["kept", "received", "x"]);
     eventually("the courier has done with both", || {
-        (world.runtime.figures().message_depths == (0, 0)).then_some(())
+        (world.runtime.metrics().message_depths == (0, 0)).then_some(())
     })
     .await;
     world.stop().await;
@@ -149,7 +149,7 @@ async fn notes_on_power_are_the_nodes_own_and_kept() {
         english: format!("mains lost at node {node}"),
     };
     let op = |node| note(node).op().expect("small");
-    let (own, query) = (world.runtime.own(), &world.runtime.query);
+    let (own, query) = (world.runtime.system_client(), &world.runtime.query);
     let foreign = world.system(&admin(), op(1)).await;
     assert!(
         matches!(&foreign, SystemResult::Refused(refusal) if refusal.reason == "SYSTEM_OPERATION_DENIED"),
@@ -157,13 +157,13 @@ async fn notes_on_power_are_the_nodes_own_and_kept() {
     );
     assert_eq!(query.power_note().expect("readable"), None);
     for node in [1, 2] {
-        let written = own.ask(op(node)).await.expect("answered");
+        let written = own.submit(op(node)).await.expect("answered");
         assert!(matches!(written, Answer::Done { .. }), "{written:?}");
         assert_eq!(query.power_note().expect("readable"), Some(note(node)));
     }
-    let newest = query.own_history(u64::MAX, 2).expect("readable");
-    let events: Vec<OwnEvent> = newest.iter().flat_map(|entry| entry.events.clone()).collect();
-    assert_eq!(events, [OwnEvent::Power(note(2)), OwnEvent::Power(note(1))]);
+    let newest = query.system_history(u64::MAX, 2).expect("readable");
+    let events: Vec<SystemJournalEvent> = newest.iter().flat_map(|entry| entry.events.clone()).collect();
+    assert_eq!(events, [SystemJournalEvent::Power(note(2)), SystemJournalEvent::Power(note(1))]);
     world.stop().await;
 }
 
@@ -182,7 +182,7 @@ async fn a_failed_commit_rebuilds_the_entity() {
         .collect();
     eventually("all are proposed", || (world.log.waiting() == 10).then_some(())).await;
     world.log.replace_next(3);
-    world.log.go_on();
+    world.log.resume();
     for call in calls {
         let result = call.await.expect("no panic");
         assert!(matches!(result, CallResult::Done { .. }), "{result:?}");
@@ -207,12 +207,12 @@ async fn a_refusal_on_lost_ground_is_decided_again() {
     eventually("the ground is proposed", || (world.log.waiting() == 1).then_some(())).await;
     let refused = world.call_as(&admin(), &probe("-g"), script("refuse-if x; put y 1"));
     let refused = tokio::spawn(async move { gateway.call(refused).await });
-    eventually("the refusal is decided", || (world.runtime.figures().shards[0].refusals == 1).then_some(()))
+    eventually("the refusal is decided", || (world.runtime.metrics().shards[0].refusals == 1).then_some(()))
         .await;
     // Another entry replaces the put, so it is decided again. So is the refusal that depended on it.
     assert!(!refused.is_finished(), "a refusal does not leave before what it rests on has applied");
     world.log.replace_next(1);
-    world.log.go_on();
+    world.log.resume();
     let (put, refused) = (put.await.expect("no panic"), refused.await.expect("no panic"));
     assert!(matches!(put, CallResult::Done { .. }), "{put:?}");
     let state = applied::<Probe>(&world.log.reader, "probe-g");
@@ -223,7 +223,7 @@ async fn a_refusal_on_lost_ground_is_decided_again() {
         CallResult::Refused(_) => assert!(!state.parts.contains_key("y")),
         other => panic!("{other:?}"),
     }
-    eventually("the entity was rebuilt", || (world.runtime.figures().shards[0].rebuilds >= 1).then_some(()))
+    eventually("the entity was rebuilt", || (world.runtime.metrics().shards[0].rebuilds >= 1).then_some(()))
         .await;
     world.stop().await;
 }
@@ -245,9 +245,9 @@ async fn leadership_comes_and_goes() {
             .collect();
         eventually("all are proposed", || (world.log.waiting() == 8).then_some(())).await;
         world.log.lose_leadership(committed);
-        world.log.go_on();
+        world.log.resume();
         eventually("the actors are gone", || {
-            (world.runtime.figures().shards[0].residents == 0).then_some(())
+            (world.runtime.metrics().shards[0].residents == 0).then_some(())
         })
         .await;
         world.log.win_leadership();
@@ -319,7 +319,7 @@ async fn a_poisoned_timer_parks() {
     let key = EntityKey::parse("directory/probe-t").expect("a good key");
     eventually("the entity is quarantined", || world.log.reader.view().quarantined(&key).expect("readable"))
         .await;
-    eventually("a timer is parked", || (world.runtime.figures().timers.parked >= 1).then_some(())).await;
+    eventually("a timer is parked", || (world.runtime.metrics().timers.parked >= 1).then_some(())).await;
     let rows = world.log.reader.view().timers(None, i64::MAX, 10).expect("readable");
     assert!(rows.iter().any(|row| row.name == "panic"), "the timer is still there: {rows:?}");
     world.stop().await;

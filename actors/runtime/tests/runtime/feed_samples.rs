@@ -5,14 +5,14 @@ use okno_domain::{
     exchange::{BodyRef, Content},
     feed::{Event, Held, Part, Reply, Root, Settings, Source, Visit},
 };
-use okno_runtime::codec::{self, What};
+use okno_runtime::codec::{self, RecordKind};
 use okno_storage::commit::Record;
 use serde::Serialize;
 use std::sync::Arc;
 
 const AT_MS: i64 = 1_772_420_400_000;
 
-fn records<T: Serialize>(what: What, level: u32, values: impl IntoIterator<Item = T>) -> Vec<Record> {
+fn records<T: Serialize>(what: RecordKind, level: u32, values: impl IntoIterator<Item = T>) -> Vec<Record> {
     values
         .into_iter()
         .map(|value| codec::encode_at(what, level, &value).expect("small, and of this level"))
@@ -65,10 +65,10 @@ pub fn all(level: u32) -> Vec<Record> {
         spent,
     };
     [
-        records(What::Event(Kind::Feed), level, events),
-        records(What::Root(Kind::Feed), level, [root]),
-        records(What::Part(Kind::Feed), level, [Part::Held(held), Part::Visit(visit)]),
-        records(What::Reply(Kind::Feed), level, [Reply::None, Reply::Taken(true)]),
+        records(RecordKind::Event(Kind::Feed), level, events),
+        records(RecordKind::Root(Kind::Feed), level, [root]),
+        records(RecordKind::Part(Kind::Feed), level, [Part::Held(held), Part::Visit(visit)]),
+        records(RecordKind::Reply(Kind::Feed), level, [Reply::None, Reply::Taken(true)]),
     ]
     .concat()
 }

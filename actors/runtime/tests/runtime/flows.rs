@@ -38,7 +38,7 @@ fn reason(result: &CallResult) -> &str {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_ticket_and_its_case_learn_of_each_other() {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     let take = queue::Command::TakeTicket {
         purpose: Purpose::Apply,
         service: "paper".into(),
@@ -60,7 +60,7 @@ async fn a_ticket_and_its_case_learn_of_each_other() {
         (link.answer == LinkAnswer::Linked && read.value.head().number.is_some()).then_some(())
     })
     .await;
-    let queue = query.queue("tikhaya", queue::Share::Tickets).expect("readable").expect("there");
+    let queue = query.queue("tikhaya", queue::Subset::Tickets).expect("readable").expect("there");
     let known = queue.value.ticket(&ticket.ticket).expect("the ticket is there");
     assert_eq!(known.cases, std::slice::from_ref(&case.id));
     let left = world.log.reader.view().outbox(None, 10).expect("readable");
@@ -80,7 +80,7 @@ async fn a_ticket_and_its_case_learn_of_each_other() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_targets_refusal_answers_the_source() {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     let case = world.open(Some(crate::probe::ticket())).await;
     eventually("the case knows that there is no such ticket", || {
         let read = world.runtime.query.case(&case.id).expect("readable")?;
@@ -97,7 +97,7 @@ async fn a_targets_refusal_answers_the_source() {
 #[tokio::test(flavor = "multi_thread")]
 async fn timers_mark_the_case_when_replicated_time_passes() {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     let case = world.open(None).await;
     for document_kind in ["application", "passport"] {
         let add = case::Command::AddDocument {
@@ -234,7 +234,7 @@ async fn refusals_of_later_attempts_are_remembered() {
 #[tokio::test(flavor = "multi_thread")]
 async fn bad_input_changes_nothing() {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     let case = world.open(None).await;
     eventually("the case has its number", || {
         let read = world.runtime.query.case(&case.id).expect("readable")?;
@@ -271,7 +271,7 @@ async fn bad_input_changes_nothing() {
 #[tokio::test(flavor = "multi_thread")]
 async fn lists_have_pages() {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     let mut opened = Vec::new();
     for _ in 0..7 {
         opened.push(world.open(None).await.id);
@@ -345,9 +345,9 @@ async fn passivation_loses_nothing() {
         assert_eq!(state.parts.len(), rounds);
         assert_eq!(state.events(), rounds as u64);
     }
-    let figures = world.runtime.figures().shards[0];
+    let figures = world.runtime.metrics().shards[0];
     assert!(figures.passivations > 100, "the test was to make entities come and go: {figures:?}");
-    eventually("nobody waits any more", || (world.runtime.figures().shards[0].callers == 0).then_some(()))
+    eventually("nobody waits any more", || (world.runtime.metrics().shards[0].callers == 0).then_some(()))
         .await;
     world.stop().await;
 }
@@ -373,7 +373,7 @@ async fn a_full_entity_says_so() {
         (calls.iter().filter(|call| call.is_finished()).count() == 36).then_some(())
     })
     .await;
-    world.log.go_on();
+    world.log.resume();
     let mut busy = 0;
     for call in calls {
         match call.await.expect("no panic") {
@@ -394,7 +394,7 @@ async fn a_full_entity_says_so() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_world_is_never_behind() {
     let world = World::new();
-    world.furnish().await;
+    world.seed().await;
     for n in 0..50 {
         let person = okno_domain::directory::Person {
             id: format!("officer-{n}"),

@@ -39,7 +39,7 @@ proptest! {
             bench.now_ms += 7;
             match bench.run(origin("admin", "root"), script(&words.join("; "))) {
                 CellOutput::Proposed { data, .. } => bench.apply(&data),
-                CellOutput::Refused { spoiled: false, .. } => {}
+                CellOutput::Refused { needs_rebuild: false, .. } => {}
                 other => prop_assert!(false, "{other:?}"),
             }
             bench.check();

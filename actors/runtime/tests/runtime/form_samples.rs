@@ -10,15 +10,15 @@ use okno_domain::{
     exchange::{BodyRef, Content},
     file::{FileId, FileRef, Media},
     form::{Event, Reply, Root, Version, form_ref},
-    level::PAPERS,
+    level::DOCUMENTS,
 };
-use okno_runtime::codec::{self, What};
+use okno_runtime::codec::{self, RecordKind};
 use okno_storage::commit::Record;
 use serde::Serialize;
 use std::sync::Arc;
 
-pub fn encoded(what: What, value: &impl Serialize) -> Record {
-    codec::encode_at(what, PAPERS, value).expect("small")
+pub fn encoded(what: RecordKind, value: &impl Serialize) -> Record {
+    codec::encode_at(what, DOCUMENTS, value).expect("small")
 }
 
 pub fn records() -> Vec<Record> {
@@ -41,14 +41,14 @@ pub fn records() -> Vec<Record> {
     let stamp = Stamp { at_ms: START_MS, by, workstation: "ws-1".into(), window: "1".into() };
     let print = Arc::new(Print { number: 1, sheet, stamp, signed: vec![file(2, Media::Pdf, 1)] });
     vec![
-        encoded(What::Root(Kind::Form), &Root { versions: 2 }),
-        encoded(What::Part(Kind::Form), &put),
-        encoded(What::Event(Kind::Form), &Event::Changed(put)),
-        encoded(What::Event(Kind::Form), &Event::Changed(reset)),
-        encoded(What::Reply(Kind::Form), &Reply::None),
-        encoded(What::Reply(Kind::Form), &Reply::Version(2)),
-        encoded(What::Part(Kind::Case), &case::Part::Print(Arc::clone(&print))),
-        encoded(What::Event(Kind::Case), &case::Event::Printed(Arc::clone(&print))),
-        encoded(What::Reply(Kind::Case), &case::Reply::Printed(print)),
+        encoded(RecordKind::Root(Kind::Form), &Root { versions: 2 }),
+        encoded(RecordKind::Part(Kind::Form), &put),
+        encoded(RecordKind::Event(Kind::Form), &Event::Changed(put)),
+        encoded(RecordKind::Event(Kind::Form), &Event::Changed(reset)),
+        encoded(RecordKind::Reply(Kind::Form), &Reply::None),
+        encoded(RecordKind::Reply(Kind::Form), &Reply::Version(2)),
+        encoded(RecordKind::Part(Kind::Case), &case::Part::Print(Arc::clone(&print))),
+        encoded(RecordKind::Event(Kind::Case), &case::Event::Printed(Arc::clone(&print))),
+        encoded(RecordKind::Reply(Kind::Case), &case::Reply::Printed(print)),
     ]
 }

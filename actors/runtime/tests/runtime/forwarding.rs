@@ -97,7 +97,7 @@ async fn calls_reach_the_leader() {
     assert_eq!(unknown, CallResult::Unknown { reason: "FORWARD_LOST".into() });
     assert_eq!(applied::<Probe>(&leader.log.reader, "probe-f").parts.len(), 4);
 
-    let figures = follower.gateway.figures();
+    let figures = follower.gateway.metrics();
     assert!(figures.forwarded >= 6 && figures.local == 0, "{figures:?}");
     // A follower does not forward a forwarded call again.
     let answer = follower.forward_handler().handle(1, Bytes::from_static(b"\x02garbage")).await;

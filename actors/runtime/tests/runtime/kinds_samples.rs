@@ -3,7 +3,7 @@
 use crate::channel_samples::{Sample, Samples};
 use okno_domain::{
     catalogue::{Event, Part, ReceiverKind, Text},
-    kinds::{Choice, DataKind, Field, Holds, KindsModule, Proposal, Scope},
+    kinds::{Choice, DataKind, Field, FieldType, KindsModule, Proposal, Scope},
 };
 use std::sync::Arc;
 
@@ -11,18 +11,18 @@ pub fn add(to: &mut impl Samples) {
     let text = || Text { ru: "Образец".into(), en: "Sample".into() };
     let scope = || Scope { services: vec!["paper".into()], receivers: vec![ReceiverKind::SoleTrader] };
     let holds = [
-        Holds::Text { max: 200 },
-        Holds::Day { not_before: "from".into() },
-        Holds::Uin,
-        Holds::Inn { length: 10 },
-        Holds::Ogrn { length: 15 },
-        Holds::Snils,
-        Holds::Digits { length: 6 },
-        Holds::Phone,
-        Holds::Email,
-        Holds::Choice(vec![Choice { value: "RF".into(), label: text(), when: "passport".into() }]),
-        Holds::Payers,
-        Holds::Document,
+        FieldType::Text { max: 200 },
+        FieldType::Day { not_before: "from".into() },
+        FieldType::Uin,
+        FieldType::Inn { length: 10 },
+        FieldType::Ogrn { length: 15 },
+        FieldType::Snils,
+        FieldType::Digits { length: 6 },
+        FieldType::Phone,
+        FieldType::Email,
+        FieldType::Choice(vec![Choice { value: "RF".into(), label: text(), when: "passport".into() }]),
+        FieldType::Payers,
+        FieldType::Document,
     ];
     let fields = holds.into_iter().map(|holds| Field {
         name: holds.name().into(),

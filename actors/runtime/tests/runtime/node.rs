@@ -160,12 +160,12 @@ impl Node {
         self.lock().listeners.push(listener);
     }
 
-    /// Pauses commits until [`Node::go_on`] is called.
+    /// Pauses commits until [`Node::resume`] is called.
     pub fn hold(&self) {
         self.lock().held = true;
     }
 
-    pub fn go_on(&self) {
+    pub fn resume(&self) {
         self.lock().held = false;
         self.changed.notify_all();
     }
@@ -236,7 +236,7 @@ impl Node {
         inner.term += 1;
         inner.leading = true;
         let term = inner.term;
-        let index = inner.store.mark().index + 1;
+        let index = inner.store.position().index + 1;
         inner.store.apply(&[entry(index, term, bytes::Bytes::new())], index).expect("applies");
         drop(inner);
         self.roles.send_replace(RoleState { term, role: Role::Leader { ready: true } });
@@ -281,7 +281,7 @@ impl Node {
                 }
                 Step::Close(lane) => self.close(&mut inner, lane),
                 Step::Confirm(shard, ticket) => {
-                    let index = inner.store.mark().index;
+                    let index = inner.store.position().index;
                     let result = if inner.leading { Ok(index) } else { Err(ReadError::NotLeader) };
                     inner.ports[&shard].deliver(ShardNotice::ReadDone { ticket, result });
                 }
@@ -290,11 +290,11 @@ impl Node {
     }
 
     fn apply(&self, inner: &mut Inner, proposal: &Proposal) -> ProposalOutcome {
-        let index = inner.store.mark().index + 1;
+        let index = inner.store.position().index + 1;
         let entry = entry(index, inner.term, proposal.data.clone());
         let slice = Arc::new(inner.store.apply(&[entry], index).expect("what cells encode applies"));
         inner.last_of_lane.insert(proposal.lane, index);
-        inner.applied_events += slice.entries.iter().filter(|entry| entry.moved).count();
+        inner.applied_events += slice.entries.iter().filter(|entry| entry.changed).count();
         for listener in &inner.listeners {
             listener.applied(&slice);
         }

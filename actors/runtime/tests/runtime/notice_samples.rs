@@ -7,12 +7,12 @@ use crate::{
 use okno_domain::{
     case::{
         Event, Part,
-        notices::{Addresses, Choice, Fate, Needless, Notice, Noticed},
+        notices::{Addresses, Choice, DropReason, Notice, NoticeStatus, Noticed},
     },
     catalogue,
     entity::{EntityRef, Kind, Principal},
     exchange::{BodyRef, Content, Outcome},
-    notice::{Occasion, Rules, Way},
+    notice::{Method, Occasion, Rules},
 };
 use std::sync::Arc;
 
@@ -38,20 +38,20 @@ pub fn add(to: &mut impl Samples) {
     to.add(Sample::CaseEvent, &Event::NoticesChosen(choice));
 
     let fates = [
-        Fate::Waiting { until_ms: START_MS + 1 },
-        Fate::Sending,
-        Fate::Recalled(Needless::Outdated),
-        Fate::Sent,
-        Fate::Failed(Outcome::Expired),
-        Fate::Dropped(Needless::ChoiceChanged),
-        Fate::Dropped(Needless::RulesChanged),
+        NoticeStatus::Waiting { until_ms: START_MS + 1 },
+        NoticeStatus::Sending,
+        NoticeStatus::Recalled(DropReason::Outdated),
+        NoticeStatus::Sent,
+        NoticeStatus::Failed(Outcome::Expired),
+        NoticeStatus::Dropped(DropReason::ChoiceChanged),
+        NoticeStatus::Dropped(DropReason::RulesChanged),
     ];
     let holder = EntityRef { kind: Kind::Channel, id: "sms".into() };
     let body = |number| BodyRef::of(&holder, number, &Content(b"{}".to_vec()));
     let each = (1..)
         .zip(Occasion::ALL)
         .zip(fates.into_iter().cycle())
-        .zip([Way::Mail, Way::Sms].into_iter().cycle());
+        .zip([Method::Mail, Method::Sms].into_iter().cycle());
     let notices = each.map(|(((number, occasion), fate), way)| Notice {
         number,
         occasion,

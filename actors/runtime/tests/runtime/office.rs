@@ -7,14 +7,14 @@ use okno_domain::{
     entity::{EntityRef, Kind, Principal},
     exchange::Content,
     ids,
-    office_sync::{self, Keeping, Outpost, Pass, Verdict},
+    office_sync::{self, HallOwner, OfficeSync, Pass, PassStatus},
     queue::{self, Purpose, Queue},
     registry::{AnyCommand, AnyReply},
     time::{DAY_MS, HOUR_MS},
 };
 use okno_runtime::{
     Call, CallResult,
-    office::{Ask, Asked, Now, Office, Owners, Route, SILENT_MS, Said, Source},
+    office::{Asked, Now, Office, Owners, Route, SILENT_MS, Source, SyncRequest, SyncResponse},
 };
 use okno_storage::{commit::SystemOp, memory::MemoryEngine};
 use std::{
@@ -35,7 +35,7 @@ struct Scene {
     disk: MemoryEngine,
     office: Office,
     pass: Pass,
-    steady_ms: u64,
+    monotonic_ms: u64,
 }
 
 impl Scene {
@@ -44,30 +44,30 @@ impl Scene {
         let mut settings = crate::world::settings(1);
         settings.generation = Arc::new(|| 1);
         let world = World::with(settings);
-        world.furnish().await;
+        world.seed().await;
         let invite = office_sync::Command::Invite { code: [1; 32], reserve: 1_000 };
         world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(invite)).await;
         let pass = Pass { generation: 1, machine: [2; 32], starts: 1, start: Uuid::from_u128(1) };
         let disk = MemoryEngine::new();
-        let now = Now { wall_ms: world.log.clock_ms.load(Ordering::SeqCst), steady_ms: 0 };
+        let now = Now { wall_ms: world.log.clock_ms.load(Ordering::SeqCst), monotonic_ms: 0 };
         let office = Office::open(Arc::new(disk.clone()), OFFICE, pass.clone(), now).expect("empty");
-        let mut scene = Self { world, disk, office, pass: pass.clone(), steady_ms: 0 };
-        let claim = Ask::Claim { code: [1; 32], pass, secret: Content(vec![3; 32]) };
-        let said = scene.answer(&claim.encode(8).expect("small")).await;
-        assert_eq!((said.standing.verdict, said.standing.generation), (Verdict::InCharge, 1));
+        let mut scene = Self { world, disk, office, pass: pass.clone(), monotonic_ms: 0 };
+        let claim = SyncRequest::Claim { code: [1; 32], pass, secret: Content(vec![3; 32]) };
+        let response = scene.answer(&claim.encode(8).expect("small")).await;
+        assert_eq!((response.standing.verdict, response.standing.generation), (PassStatus::InCharge, 1));
         scene
-            .talk_until(|office, now| office.status(now).is_ok_and(|it| it.ready && it.numbers >= 2_000))
+            .sync_until(|office, now| office.status(now).is_ok_and(|it| it.ready && it.numbers >= 2_000))
             .await;
         scene
     }
 
     fn now(&self) -> Now {
-        Now { wall_ms: self.world.log.clock_ms.load(Ordering::SeqCst), steady_ms: self.steady_ms }
+        Now { wall_ms: self.world.log.clock_ms.load(Ordering::SeqCst), monotonic_ms: self.monotonic_ms }
     }
 
-    async fn answer(&self, ask: &[u8]) -> Said {
-        let asked = Asked::decode(ask).expect("own");
-        if let Some(command) = asked.command() {
+    async fn answer(&self, request: &[u8]) -> SyncResponse {
+        let envelope = Asked::decode(request).expect("own");
+        if let Some(command) = envelope.command() {
             let machine = Principal { kind: "office".into(), id: OFFICE.into() };
             let call = self.world.call_as(&machine, &of(Kind::Outpost), AnyCommand::Outpost(command));
             self.world.runtime.gateway.call(call).await;
@@ -81,16 +81,17 @@ impl Scene {
             origin: 1,
             now_ms: self.now().wall_ms,
         };
-        Said::decode(&source.answer(&asked.ask).expect("readable").encode().expect("small")).expect("own")
+        SyncResponse::decode(&source.respond(&envelope.ask).expect("readable").encode().expect("small"))
+            .expect("own")
     }
 
-    async fn talk_until(&mut self, enough: impl Fn(&Office, Now) -> bool) {
+    async fn sync_until(&mut self, enough: impl Fn(&Office, Now) -> bool) {
         let until = Instant::now() + Duration::from_secs(60);
         loop {
             let now = self.now();
-            let ask = self.office.ask(now).expect("readable");
-            let said = self.answer(&ask).await;
-            self.office.heard(said, now).expect("writable");
+            let request = self.office.next_request(now).expect("readable");
+            let response = self.answer(&request).await;
+            self.office.on_response(response, now).expect("writable");
             if enough(&self.office, now) {
                 return;
             }
@@ -98,19 +99,19 @@ impl Scene {
         }
     }
 
-    async fn reunite(&mut self) {
-        self.talk_until(|office, now| office.route(now) == Route::Cluster).await;
+    async fn reconnect(&mut self) {
+        self.sync_until(|office, now| office.route(now) == Route::Cluster).await;
     }
 
-    async fn copy_all(&mut self) {
+    async fn replicate_all(&mut self) {
         let index = self.world.runtime.query.applied().0;
-        self.talk_until(|office, _| office.has_copied(index)).await;
+        self.sync_until(|office, _| office.has_replicated(index)).await;
     }
 
     fn cut(&mut self) {
-        self.steady_ms += SILENT_MS;
+        self.monotonic_ms += SILENT_MS;
         self.office.tick(self.now()).expect("writable");
-        assert_eq!(self.office.route(self.now()), Route::Here);
+        assert_eq!(self.office.route(self.now()), Route::Local);
     }
 
     /// Restarts the office server after a simulated power failure, which loses writes that were not synced to
@@ -122,7 +123,7 @@ impl Scene {
             Office::open(Arc::new(self.disk.clone()), OFFICE, self.pass.clone(), self.now()).expect("whole");
     }
 
-    fn here(&mut self, call: &Call) -> AnyReply {
+    fn call_offline(&mut self, call: &Call) -> AnyReply {
         match self.office.call(call.clone(), self.now()).expect("writable") {
             CallResult::Done { reply, .. } => reply,
             other => panic!("{:?}: {other:?}", call.command),
@@ -131,7 +132,7 @@ impl Scene {
 
     fn give(&mut self, target: &EntityRef, command: AnyCommand) -> AnyReply {
         let call = self.world.call_as(&anna(), target, command);
-        self.here(&call)
+        self.call_offline(&call)
     }
 
     /// Serves a visitor offline: takes and calls a ticket, then opens a case, adds a document and accepts it.
@@ -159,7 +160,7 @@ impl Scene {
             AnyCommand::Case(open_command(Some(ticket.clone()))),
             request,
         );
-        self.here(&open);
+        self.call_offline(&open);
         self.give(&case, document("паспорт"));
         self.give(&case, AnyCommand::Case(case::Command::Advance { step: Step::Accept }));
         let finish =
@@ -176,7 +177,7 @@ impl Scene {
         applied(&self.world.log.reader, &case.id)
     }
 
-    fn outpost(&self) -> Outpost {
+    fn office_sync(&self) -> OfficeSync {
         applied(&self.world.log.reader, OFFICE)
     }
 }
@@ -191,13 +192,13 @@ async fn what_was_accepted_alone_arrives_as_it_stands_on_paper() {
     cases.push(scene.receive());
     let on_paper: Vec<_> = cases.iter().map(|case| scene.in_office(case)).collect();
     let mut numbers: Vec<_> =
-        on_paper.iter().map(|case| case.head().shown_number().expect("accepted")).collect();
+        on_paper.iter().map(|case| case.head().public_number().expect("accepted")).collect();
     numbers.dedup();
     assert_eq!(numbers.len(), cases.len());
-    assert_eq!(scene.office.status(scene.now()).expect("readable").things, 7 * 21);
+    assert_eq!(scene.office.status(scene.now()).expect("readable").actions, 7 * 21);
 
     scene.world.log.pass_ms(2 * HOUR_MS);
-    scene.reunite().await;
+    scene.reconnect().await;
     for (case, on_paper) in cases.iter().zip(on_paper) {
         let told = scene.in_cluster(case);
         assert_eq!((told.head().number, &told.head().due), (on_paper.head().number, &on_paper.head().due));
@@ -205,14 +206,14 @@ async fn what_was_accepted_alone_arrives_as_it_stands_on_paper() {
         let history = scene.world.runtime.query.history(case, 0, 99).expect("readable");
         assert_eq!((history[0].time_ms, &history[0].origin.principal), (accepted_ms, &anna()));
     }
-    let outpost = scene.outpost();
-    assert_eq!((outpost.head().keeping, outpost.tasks().count()), (Keeping::Cluster, 0));
-    scene.copy_all().await;
+    let office_sync = scene.office_sync();
+    assert_eq!((office_sync.head().keeping, office_sync.tasks().count()), (HallOwner::Cluster, 0));
+    scene.replicate_all().await;
     assert!(cases.iter().all(|case| scene.in_office(case) == scene.in_cluster(case)));
-    let [here, there] =
+    let [call_offline, there] =
         [&scene.office.reader(), &scene.world.log.reader].map(|reader| applied::<Queue>(reader, OFFICE));
     assert_eq!(there.tickets().count(), 21);
-    assert!(here.tickets().eq(there.tickets()));
+    assert!(call_offline.tickets().eq(there.tickets()));
     scene.world.stop().await;
 }
 
@@ -220,32 +221,32 @@ async fn what_was_accepted_alone_arrives_as_it_stands_on_paper() {
 /// situations: the replica lacks the result, the replica has it, and the request record has expired.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_request_that_crossed_the_breaking_line_is_done_once() {
-    for (copied, days) in [(false, 0), (true, 0), (false, 9)] {
+    for (replicated, days) in [(false, 0), (true, 0), (false, 9)] {
         let mut scene = Scene::new().await;
         let case = scene.world.open(None).await;
-        scene.copy_all().await;
+        scene.replicate_all().await;
         let crossing = scene.world.call_as(&anna(), &case, document("первый"));
         let CallResult::Done { reply, .. } = scene.world.runtime.gateway.call(crossing.clone()).await else {
             panic!("done")
         };
-        if copied {
-            scene.copy_all().await;
+        if replicated {
+            scene.replicate_all().await;
         }
         scene.cut();
-        assert_eq!(scene.here(&crossing), reply);
+        assert_eq!(scene.call_offline(&crossing), reply);
         scene.world.log.pass_ms(days * DAY_MS);
         let later = scene.world.call_as(&anna(), &case, document("второй"));
-        let reply = scene.here(&later);
+        let reply = scene.call_offline(&later);
         if days > 0 {
             scene
                 .world
                 .system(&admin(), SystemOp::PurgeRequests { before_ms: scene.now().wall_ms - 8 * DAY_MS })
                 .await;
         }
-        scene.reunite().await;
+        scene.reconnect().await;
         let notes =
             || scene.in_cluster(&case).documents().map(|document| document.note.clone()).collect::<Vec<_>>();
-        assert_eq!(notes(), ["первый", "второй"], "copied: {copied}, days: {days}");
+        assert_eq!(notes(), ["первый", "второй"], "copied: {replicated}, days: {days}");
         let again = scene.world.runtime.gateway.call(later).await;
         assert!(matches!(&again, CallResult::Done { reply: same, .. } if *same == reply), "{again:?}");
         assert_eq!(notes().len(), 2, "what was told is remembered under its own id");
@@ -258,11 +259,11 @@ async fn after_ten_days_it_decides_nothing_and_still_tells() {
     let mut scene = Scene::new().await;
     scene.cut();
     let case = scene.receive();
-    scene.world.log.pass_ms(office_sync::ALONE_MAX_MS + 1);
-    assert_eq!(scene.office.route(scene.now()), Route::TooLong);
+    scene.world.log.pass_ms(office_sync::OFFLINE_MAX_MS + 1);
+    assert_eq!(scene.office.route(scene.now()), Route::OfflineTooLong);
     let call = scene.world.call_as(&anna(), &case, document("поздно"));
     assert!(matches!(scene.office.call(call, scene.now()), Ok(CallResult::NotApplied { .. })));
-    scene.reunite().await;
+    scene.reconnect().await;
     assert_eq!(scene.in_cluster(&case).documents().count(), 1);
     scene.world.stop().await;
 }
@@ -274,19 +275,19 @@ async fn a_machine_that_was_given_up_tells_only_when_it_is_admitted() {
     let case = scene.receive();
     let number = scene.in_office(&case).head().number;
     scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(office_sync::Command::GiveUp)).await;
-    scene.talk_until(|office, now| office.route(now) == Route::Fenced).await;
+    scene.sync_until(|office, now| office.route(now) == Route::Fenced).await;
     scene.restart();
     assert_eq!(scene.office.route(scene.now()), Route::Fenced, "also without its line");
     assert!(scene.in_cluster(&case).head().opened.is_none());
 
     let admit = office_sync::Command::Admit { generation: 1 };
     scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(admit)).await;
-    scene.talk_until(|office, now| office.status(now).is_ok_and(|it| it.untold == 0)).await;
-    eventually("the case is accepted", || scene.in_cluster(&case).head().shown_number()).await;
+    scene.sync_until(|office, now| office.status(now).is_ok_and(|it| it.unsynced == 0)).await;
+    eventually("the case is accepted", || scene.in_cluster(&case).head().public_number()).await;
     assert_eq!(scene.in_cluster(&case).head().number, number);
     assert_eq!(
-        (scene.office.route(scene.now()), scene.outpost().head().keeping),
-        (Route::Fenced, Keeping::Cluster)
+        (scene.office.route(scene.now()), scene.office_sync().head().keeping),
+        (Route::Fenced, HallOwner::Cluster)
     );
     scene.world.stop().await;
 }
@@ -302,7 +303,7 @@ async fn tickets_and_bookings_of_a_machine_that_was_given_up_stay_true() {
         .world
         .done(&admin(), &EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.into() }, put)
         .await;
-    scene.copy_all().await;
+    scene.replicate_all().await;
     scene.cut();
     scene.receive();
     let (purpose, service, category) = (Purpose::Apply, String::from("paper"), String::new());
@@ -321,16 +322,18 @@ async fn tickets_and_bookings_of_a_machine_that_was_given_up_stay_true() {
     ] {
         scene.world.done(&by, &of(Kind::Outpost), AnyCommand::Outpost(command)).await;
     }
-    eventually("the hall is back", || (scene.outpost().head().keeping == Keeping::Cluster).then_some(()))
-        .await;
+    eventually("the hall is back", || {
+        (scene.office_sync().head().keeping == HallOwner::Cluster).then_some(())
+    })
+    .await;
     let AnyReply::Queue(given) = scene.world.done(&anna(), &of(Kind::Queue), AnyCommand::Queue(take)).await
     else {
         panic!("a queue's")
     };
     assert!(given.ticket().expect("given").ticket.number.ends_with("501"), "{given:?}");
 
-    scene.talk_until(|office, now| office.status(now).is_ok_and(|it| it.untold == 0)).await;
-    eventually("all is settled", || (scene.outpost().head().unsettled == 0).then_some(())).await;
+    scene.sync_until(|office, now| office.status(now).is_ok_and(|it| it.unsynced == 0)).await;
+    eventually("all is settled", || (scene.office_sync().head().unsettled == 0).then_some(())).await;
     let queue: Queue = applied(&scene.world.log.reader, OFFICE);
     assert_eq!((on_paper.len(), queue.tickets().count()), (1, 1));
     assert!(queue.bookings().eq(&on_paper));
@@ -348,33 +351,34 @@ async fn a_number_that_an_old_image_gives_again_is_not_taken() {
     scene.cut();
     let image = scene.disk.crash(0);
     let first = scene.receive();
-    scene.reunite().await;
+    scene.reconnect().await;
     scene.world.log.pass_ms(HOUR_MS);
     scene.disk = image;
     scene.restart();
     let second = scene.receive();
-    let number = scene.in_cluster(&first).head().shown_number();
-    assert_eq!(scene.in_office(&second).head().shown_number(), number);
+    let number = scene.in_cluster(&first).head().public_number();
+    assert_eq!(scene.in_office(&second).head().public_number(), number);
 
     for command in [office_sync::Command::GiveUp, office_sync::Command::Admit { generation: 1 }] {
         scene.world.done(&admin(), &of(Kind::Outpost), AnyCommand::Outpost(command)).await;
     }
-    scene.talk_until(|office, now| office.status(now).is_ok_and(|it| it.untold == 0)).await;
-    let other = eventually("it has a number", || scene.in_cluster(&second).head().shown_number()).await;
+    scene.sync_until(|office, now| office.status(now).is_ok_and(|it| it.unsynced == 0)).await;
+    let other = eventually("it has a number", || scene.in_cluster(&second).head().public_number()).await;
     assert_ne!(Some(other), number);
     let why =
-        eventually("a task", || scene.outpost().tasks().next().map(|task| task.finding.doubt.why)).await;
-    assert_eq!(why, office_sync::Why::NameTwice);
+        eventually("a task", || scene.office_sync().tasks().next().map(|task| task.finding.warning.why))
+            .await;
+    assert_eq!(why, office_sync::ConflictKind::NameTwice);
     scene.world.stop().await;
 }
 
 #[test]
 fn what_is_no_ask_is_refused() {
     let pass = Pass { generation: 1, machine: [2; 32], starts: 1, start: Uuid::nil() };
-    let good = Ask::Attach { pass: pass.clone(), written: Some(3) }.encode(8).expect("small");
+    let good = SyncRequest::Attach { pass: pass.clone(), written: Some(3) }.encode(8).expect("small");
     assert!(Asked::decode(&good).is_ok());
     assert!((0..good.len() / 2).all(|length| Asked::decode(&good[..length]).is_err()));
-    assert!(Said::decode(&good).is_err());
-    let huge = Ask::Claim { code: [0; 32], pass, secret: Content(vec![0; 1 << 20]) };
+    assert!(SyncResponse::decode(&good).is_err());
+    let huge = SyncRequest::Claim { code: [0; 32], pass, secret: Content(vec![0; 1 << 20]) };
     assert_eq!(huge.encode(8), None);
 }

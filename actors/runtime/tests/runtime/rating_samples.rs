@@ -11,9 +11,9 @@ use okno_domain::{
     entity::{EntityRef, Kind, Principal},
     exchange::{BodyRef, Content},
     notice,
-    rating::{About, Event, Fate, Given, Parcel, Passed, Reply, Root, Rules, Sort},
+    rating::{Event, Given, Parcel, ParcelKind, ParcelStatus, Passed, RatedCase, Reply, Root, Rules},
 };
-use okno_runtime::codec::{self, What};
+use okno_runtime::codec::{self, RecordKind};
 use okno_storage::commit::Record;
 use serde::Serialize;
 use std::sync::Arc;
@@ -24,14 +24,14 @@ const RULES: &str = "format = 1\nonly_issued = true\n\
     [regional]\nconnectors = ['marks']\nquestions.speed = { criteria = ['time'], answers = { good = 5 } }";
 const CALLS: &str = "format = 1\n[call]\nchannel = 'calls'\n[on.ready]\ncall = true";
 
-fn record(what: What, level: u32, value: &impl Serialize) -> Record {
+fn record(what: RecordKind, level: u32, value: &impl Serialize) -> Record {
     codec::encode_at(what, level, value).expect("small, and of this level")
 }
 
 /// Returns all samples encoded at `level`, which must support them.
 pub fn all(level: u32) -> Vec<Record> {
     let by = Principal { kind: "kiosk".into(), id: "hall".into() };
-    let about = About {
+    let about = RatedCase {
         office: "tikhaya".into(),
         service: "paper".into(),
         officer: "anna".into(),
@@ -48,28 +48,35 @@ pub fn all(level: u32) -> Vec<Record> {
     });
     let body = BodyRef::of(&EntityRef { kind: Kind::Mark, id: "c-1".into() }, 1, &Content(b"{}".to_vec()));
     let fates = [
-        Fate::Waiting("CHANNEL_FULL".into()),
-        Fate::Sending("smev".into()),
-        Fate::Passed,
-        Fate::Failed("нет".into()),
+        ParcelStatus::Waiting("CHANNEL_FULL".into()),
+        ParcelStatus::Sending("smev".into()),
+        ParcelStatus::Passed,
+        ParcelStatus::Failed("нет".into()),
     ];
     let parcel = |(fate, sort)| Parcel { sort, fate, body: Some(body.clone()), received: vec![body.clone()] };
-    let parcels: Vec<_> =
-        fates.into_iter().zip([Sort::Rates, Sort::Survey].into_iter().cycle()).map(parcel).collect();
+    let parcels: Vec<_> = fates
+        .into_iter()
+        .zip([ParcelKind::Rates, ParcelKind::Survey].into_iter().cycle())
+        .map(parcel)
+        .collect();
     let mut records = vec![
-        record(What::Root(Kind::Mark), level, &Root { given: Some(given.clone()), parcels: parcels.clone() }),
-        record(What::Reply(Kind::Mark), level, &Reply::None),
+        record(
+            RecordKind::Root(Kind::Mark),
+            level,
+            &Root { given: Some(given.clone()), parcels: parcels.clone() },
+        ),
+        record(RecordKind::Reply(Kind::Mark), level, &Reply::None),
     ];
     let events =
         [Event::Given(given), Event::Passed(Passed { parcels, bodies: Vec::new() }), Event::Forgotten];
-    records.extend(events.iter().map(|event| record(What::Event(Kind::Mark), level, event)));
+    records.extend(events.iter().map(|event| record(RecordKind::Event(Kind::Mark), level, event)));
     let parts = [
         catalogue::Part::Marks(Arc::new(Rules::read(RULES).expect("good rules"))),
         catalogue::Part::Notices(Arc::new(notice::Rules::read(CALLS).expect("good rules"))),
     ];
-    records.extend(parts.iter().map(|part| record(What::Part(Kind::Catalogue), level, part)));
+    records.extend(parts.iter().map(|part| record(RecordKind::Part(Kind::Catalogue), level, part)));
     let to = Addresses { call: "+73842000000".into(), ..Addresses::default() };
     let choice = case::Part::Choice(Arc::new(Choice { number: 1, to, at_ms: START_MS, by }));
-    records.push(record(What::Part(Kind::Case), level, &choice));
+    records.push(record(RecordKind::Part(Kind::Case), level, &choice));
     records
 }

@@ -4,17 +4,17 @@
 use okno_domain::{
     case::{
         self,
-        correspondence::{Means, Way, Ways},
+        correspondence::{Correspondence, Correspondences, Means},
     },
     catalogue::{self, Deadline},
-    complaint::{self, CaseNamed, Ended, Ground, Lodged, Outcome, Recorded},
+    complaint::{self, Ended, Ground, LinkedCase, Lodged, Outcome, Recorded},
     entity::{Kind, Principal},
     entry::{self, NewEntry, Value},
     guide,
     message::Message,
-    register::{self, Column, Definition, Source, ValueKind, Word},
+    register::{self, Column, Definition, RegisterMessage, Source, ValueKind},
 };
-use okno_runtime::codec::{self, What};
+use okno_runtime::codec::{self, RecordKind};
 use okno_storage::commit::Record;
 use serde::Serialize;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ struct Samples {
 }
 
 impl Samples {
-    fn add<T: Serialize>(&mut self, what: What, values: impl IntoIterator<Item = T>) {
+    fn add<T: Serialize>(&mut self, what: RecordKind, values: impl IntoIterator<Item = T>) {
         let record = |value| codec::encode_at(what, self.level, &value).expect("small, and of this level");
         self.records.extend(values.into_iter().map(record));
     }
@@ -76,10 +76,10 @@ fn registers(to: &mut Samples) {
         revision: 2,
     };
     let part = catalogue::Part::Register(Arc::new(definition));
-    to.add(What::Event(Kind::Catalogue), [catalogue::Event::Put(part.clone())]);
-    to.add(What::Part(Kind::Catalogue), [part]);
-    to.add(What::Root(Kind::Register), [register::Root { last: 7 }]);
-    to.add(What::Event(Kind::Register), [register::Event::PlaceGiven { number: 7 }]);
+    to.add(RecordKind::Event(Kind::Catalogue), [catalogue::Event::Put(part.clone())]);
+    to.add(RecordKind::Part(Kind::Catalogue), [part]);
+    to.add(RecordKind::Root(Kind::Register), [register::Root { last: 7 }]);
+    to.add(RecordKind::Event(Kind::Register), [register::Event::PlaceGiven { number: 7 }]);
 
     let values =
         vec![Value {
@@ -87,23 +87,23 @@ fn registers(to: &mut Samples) {
         }];
     let content = NewEntry { office: "tikhaya".into(), case: "golden".into(), values: values.clone() };
     let words = [
-        Word::Enter(Box::new(content.clone())),
-        Word::Entered,
-        Word::PlaceWanted,
-        Word::PlaceGiven { number: 7 },
+        RegisterMessage::Enter(Box::new(content.clone())),
+        RegisterMessage::Entered,
+        RegisterMessage::PlaceWanted,
+        RegisterMessage::PlaceGiven { number: 7 },
     ];
-    to.add(What::Message, words.map(Message::Register));
+    to.add(RecordKind::Message, words.map(Message::Register));
     let events = [
         entry::Event::Made(content.clone()),
         entry::Event::Numbered { number: 7 },
         entry::Event::Corrected { values, reason: "опечатка".into() },
         entry::Event::Struck { reason: "отменено".into() },
     ];
-    to.add(What::Event(Kind::Entry), events);
+    to.add(RecordKind::Event(Kind::Entry), events);
     let struck = Some("отменено".into());
     let root = entry::Root { content, number: 7, revision: 3, made_ms: AT_MS, changed_ms: AT_MS + 1, struck };
-    to.add(What::Root(Kind::Entry), [root]);
-    to.add(What::Part(Kind::Entry), [entry::Part::Words]);
+    to.add(RecordKind::Root(Kind::Entry), [root]);
+    to.add(RecordKind::Part(Kind::Entry), [entry::Part::Words]);
 }
 
 fn complaints(to: &mut Samples) {
@@ -116,7 +116,7 @@ fn complaints(to: &mut Samples) {
             ground,
             against: "Бюро".into(),
             text: "Долго".into(),
-            case: Some(CaseNamed { id: "golden".into(), number: None }),
+            case: Some(LinkedCase { id: "golden".into(), number: None }),
         };
         Recorded { lodged, on: DAY, at_ms: AT_MS, by: by.clone() }
     };
@@ -137,7 +137,7 @@ fn complaints(to: &mut Samples) {
     let forwarded = Outcome::Forwarded { to: "Бюро".into() };
     let outcomes =
         [Outcome::Upheld, Outcome::PartlyUpheld, Outcome::Rejected, Outcome::Unanswered, forwarded];
-    let event = What::Event(Kind::Complaint);
+    let event = RecordKind::Event(Kind::Complaint);
     to.add(event, grounds.map(|ground| complaint::Event::Recorded(Box::new(recorded(ground)))));
     to.add(event, [complaint::Event::Numbered { number: 12 }]);
     to.add(event, outcomes.map(|outcome| complaint::Event::Ended(Box::new(ended(outcome)))));
@@ -146,17 +146,17 @@ fn complaints(to: &mut Samples) {
         number: 12,
         ended: Some(ended(Outcome::Upheld)),
     };
-    to.add(What::Root(Kind::Complaint), [root]);
+    to.add(RecordKind::Root(Kind::Complaint), [root]);
 }
 
 fn others(to: &mut Samples) {
     let text = String::from("# Вопрос: Где?\nТут.");
-    to.add(What::Event(Kind::Guide), [guide::Event::Put { text: text.clone() }]);
-    to.add(What::Root(Kind::Guide), [guide::Root { text, revision: 1, changed_ms: AT_MS }]);
-    to.add(What::Reply(Kind::Guide), [guide::Reply { revision: 1, articles: 1 }]);
+    to.add(RecordKind::Event(Kind::Guide), [guide::Event::Put { text: text.clone() }]);
+    to.add(RecordKind::Root(Kind::Guide), [guide::Root { text, revision: 1, changed_ms: AT_MS }]);
+    to.add(RecordKind::Reply(Kind::Guide), [guide::Reply { revision: 1, articles: 1 }]);
 
     let way = |means| {
-        Some(Box::new(Way {
+        Some(Box::new(Correspondence {
             means,
             number: "12-34".into(),
             person: "Иванова".into(),
@@ -171,8 +171,8 @@ fn others(to: &mut Samples) {
         sent_ms: AT_MS,
         answered_ms: Some(AT_MS + 1),
         answer: "Состоит".into(),
-        ways: Ways { sent: way(sent), answered: way(answered) },
+        ways: Correspondences { sent: way(sent), answered: way(answered) },
     };
     let means = [(Means::Letter, Means::Telephone), (Means::Courier, Means::Fax)];
-    to.add(What::Part(Kind::Case), means.map(|means| case::Part::Request(Arc::new(request(means)))));
+    to.add(RecordKind::Part(Kind::Case), means.map(|means| case::Part::Request(Arc::new(request(means)))));
 }

@@ -4,18 +4,18 @@ use crate::{bench::origin, form_samples::encoded, node::START_MS};
 use okno_domain::{
     case::{
         self, Stamp,
-        scans::{Check, Done, Page, Scan, Signature},
+        scans::{ChangeKind, Check, Page, Scan, Signature},
     },
     entity::Kind,
-    file::{Event, Facts, FileId, FileRef, Media, Reader, Reply, Root},
+    file::{Event, FileId, FileInfo, FileRef, Media, Reader, Reply, Root},
     message::Message,
 };
-use okno_runtime::codec::What;
+use okno_runtime::codec::RecordKind;
 use okno_storage::commit::Record;
 use std::sync::Arc;
 
 fn of_files() -> Vec<Record> {
-    let facts = |media| Facts { size: 900, media, pages: 2, holders: vec![1, 3] };
+    let facts = |media| FileInfo { size: 900, media, pages: 2, holders: vec![1, 3] };
     let (office, portal) =
         (Reader::Office("tikhaya".into()), Reader::System("portal".into(), "region".into()));
     let kept = Root {
@@ -38,13 +38,13 @@ fn of_files() -> Vec<Record> {
         Event::Released { until_ms: Some(START_MS) },
         Event::Removed { readers: vec![office.clone(), portal.clone()] },
     ]);
-    let mut records: Vec<_> = events.map(|event| encoded(What::Event(Kind::File), &event)).collect();
-    records.extend([kept, removed].map(|root| encoded(What::Root(Kind::File), &root)));
-    records.extend([office, portal].map(|reader| encoded(What::Part(Kind::File), &reader)));
-    records.push(encoded(What::Reply(Kind::File), &Reply::None));
+    let mut records: Vec<_> = events.map(|event| encoded(RecordKind::Event(Kind::File), &event)).collect();
+    records.extend([kept, removed].map(|root| encoded(RecordKind::Root(Kind::File), &root)));
+    records.extend([office, portal].map(|reader| encoded(RecordKind::Part(Kind::File), &reader)));
+    records.push(encoded(RecordKind::Reply(Kind::File), &Reply::None));
     let messages =
         [Message::FileHeld { office: "tikhaya".into() }, Message::FileReleased, Message::FileNoted];
-    records.extend(messages.map(|message| encoded(What::Message, &message)));
+    records.extend(messages.map(|message| encoded(RecordKind::Message, &message)));
     records
 }
 
@@ -70,12 +70,12 @@ pub fn records() -> Vec<Record> {
         certified: Some(signature(4, 2)),
         changed: stamp.clone(),
     });
-    let events = [Done::Pages, Done::Composed, Done::Signed, Done::Certified]
+    let events = [ChangeKind::Pages, ChangeKind::Composed, ChangeKind::Signed, ChangeKind::Certified]
         .map(|what| case::Event::Scanned { what, scan: Arc::clone(&scan) });
     let events = events.into_iter().chain([case::Event::ScanRemoved { document: 1 }]);
     let mut records = of_files();
-    records.extend(events.map(|event| encoded(What::Event(Kind::Case), &event)));
-    records.push(encoded(What::Part(Kind::Case), &case::Part::Scan(scan)));
-    records.push(encoded(What::Reply(Kind::Case), &case::Reply::Scanned { revision: 2 }));
+    records.extend(events.map(|event| encoded(RecordKind::Event(Kind::Case), &event)));
+    records.push(encoded(RecordKind::Part(Kind::Case), &case::Part::Scan(scan)));
+    records.push(encoded(RecordKind::Reply(Kind::Case), &case::Reply::Scanned { revision: 2 }));
     records
 }

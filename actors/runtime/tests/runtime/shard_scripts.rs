@@ -122,7 +122,7 @@ impl Script {
                 format!("delivered {}: {}", key.commit.counter, show_answer(&answer))
             }
             Effect::Fired(key, answer) => format!("fired {}: {}", key.name, show_answer(&answer)),
-            Effect::WorldMoved(index) => format!("world moved at {index}"),
+            Effect::WorldChanged(index) => format!("world moved at {index}"),
             Effect::Quarantine { entity, reason } => format!("quarantine {entity}: {reason}"),
             Effect::Fatal(reason) => format!("fatal {reason}"),
         };
@@ -263,8 +263,8 @@ impl Runner for Script {
                 let output = CellOutput::Refused {
                     refusal: crate::probe::refusal("NO"),
                     decided_on,
-                    at_once: how == "at_once",
-                    spoiled: how == "spoiled",
+                    immediate: how == "at_once",
+                    needs_rebuild: how == "spoiled",
                 };
                 self.input(Input::Output { activation, output })
             }
@@ -363,7 +363,7 @@ impl Runner for Script {
     }
 
     fn end_script(&mut self) -> Result<(), Box<dyn Error>> {
-        let figures = self.shard.figures();
+        let figures = self.shard.metrics();
         if figures.callers == 0 {
             Ok(())
         } else {

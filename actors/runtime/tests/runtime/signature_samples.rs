@@ -4,14 +4,14 @@ use crate::{bench::origin, form_samples::encoded, node::START_MS};
 use okno_domain::{
     case::{
         self, Stamp,
-        scans::{Done, Scan, Signature},
+        scans::{ChangeKind, Scan, Signature},
         signatures::{Check, Fault, Holder, Signed, Signing, Subject},
     },
     entity::Kind,
     file::{FileId, FileRef, Media},
     signatory,
 };
-use okno_runtime::codec::What;
+use okno_runtime::codec::RecordKind;
 use okno_storage::commit::Record;
 use std::sync::Arc;
 
@@ -73,15 +73,15 @@ pub fn records() -> Vec<Record> {
         .map(|of| case::Event::Signed(signed(of(1))));
     let events = events.into_iter().chain([
         case::Event::SignatureChecked(signed(Subject::Decision(1))),
-        case::Event::Scanned { what: Done::Checked, scan },
+        case::Event::Scanned { what: ChangeKind::Checked, scan },
     ]);
-    let mut records: Vec<_> = events.map(|event| encoded(What::Event(Kind::Case), &event)).collect();
+    let mut records: Vec<_> = events.map(|event| encoded(RecordKind::Event(Kind::Case), &event)).collect();
     let snils = "11223344595".to_owned();
     records.extend([
-        encoded(What::Part(Kind::Case), &case::Part::Signed(signed(Subject::Request(2)))),
-        encoded(What::Event(Kind::Signatory), &signatory::Event::Put { snils: snils.clone() }),
-        encoded(What::Root(Kind::Signatory), &signatory::Root { snils: Some(snils) }),
-        encoded(What::Reply(Kind::Signatory), &()),
+        encoded(RecordKind::Part(Kind::Case), &case::Part::Signed(signed(Subject::Request(2)))),
+        encoded(RecordKind::Event(Kind::Signatory), &signatory::Event::Put { snils: snils.clone() }),
+        encoded(RecordKind::Root(Kind::Signatory), &signatory::Root { snils: Some(snils) }),
+        encoded(RecordKind::Reply(Kind::Signatory), &()),
     ]);
     records
 }

@@ -20,7 +20,7 @@ struct Rows {
     rows: BTreeSet<TimerKey>,
     replicated: i64,
     clock: i64,
-    marked: i64,
+    last_marker: i64,
 }
 
 impl TimerReads for Rows {
@@ -40,8 +40,8 @@ impl TimerReads for Rows {
     fn stamp_ms(&self) -> Option<i64> {
         Some(self.clock)
     }
-    fn marked_ms(&self) -> Result<Option<i64>, StorageError> {
-        Ok(Some(self.marked))
+    fn last_marker_ms(&self) -> Result<Option<i64>, StorageError> {
+        Ok(Some(self.last_marker))
     }
 }
 
@@ -109,7 +109,7 @@ fn timers_fire_by_replicated_time() {
     assert_eq!(bench.on(Event::TimeDone), [fires(&timer)]);
     assert_eq!(bench.on(Event::Tick), [], "under way");
     assert_eq!(bench.fired(&timer), []);
-    assert_eq!(bench.scanner.figures(&bench.rows).fired, 1);
+    assert_eq!(bench.scanner.metrics(&bench.rows).fired, 1);
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn failures_are_tried_again_and_quarantines_park() {
     assert_eq!(bench.pass(4_000), [], "not before its pause is over");
     assert_eq!(bench.pass(2_000), [fires(&failing)]);
     assert_eq!(bench.fired(&failing), []);
-    assert_eq!(bench.on(Event::QuarantineMoved), [fires(&parked)]);
+    assert_eq!(bench.on(Event::QuarantineChanged), [fires(&parked)]);
 }
 
 /// The end of a quarantine can be applied together with the commit that it fenced, and be announced first.
@@ -149,7 +149,7 @@ fn an_answer_older_than_the_end_of_a_quarantine_does_not_park() {
     let timer = key(10, 1);
     bench.set(&timer);
     assert_eq!(bench.pass(20), [fires(&timer)]);
-    assert_eq!(bench.on(Event::QuarantineMoved), []);
+    assert_eq!(bench.on(Event::QuarantineChanged), []);
     assert_eq!(bench.on(Event::Fired(timer.clone(), Answer::Quarantined("lifted since".into()))), []);
     assert_eq!(bench.pass(5_000), [fires(&timer)], "tried again, not parked for ever");
 }
@@ -181,7 +181,7 @@ fn an_idle_cluster_ages_and_forgets() {
     assert_eq!(bench.on(Event::TimeDone), []);
 
     bench.rows.clock = REQUEST_ROWS_MS + 5_000;
-    bench.rows.marked = bench.rows.clock;
+    bench.rows.last_marker = bench.rows.clock;
     bench.rows.replicated = bench.rows.clock;
     assert_eq!(bench.on(Event::Tick), [Effect::Purge { before_ms: 5_000 }]);
     assert_eq!(bench.on(Event::PurgeDone(true)), []);
@@ -192,22 +192,22 @@ fn an_idle_cluster_ages_and_forgets() {
 #[test]
 fn markers_are_placed_by_what_stands_in_the_rows() {
     let mut bench = Bench::new();
-    bench.rows.marked = 1_000;
+    bench.rows.last_marker = 1_000;
     assert_eq!(bench.pass(MARKER_EVERY_MS), [], "the last one is a second younger");
     assert_eq!(bench.pass(1_000), [Effect::Marker]);
     assert_eq!(bench.on(Event::Tick), [], "asked for already");
     assert_eq!(bench.on(Event::MarkerDone(false)), [], "not at once again");
     assert_eq!(bench.pass(60_000), [Effect::Marker], "but some time later");
-    bench.rows.marked = bench.rows.replicated;
+    bench.rows.last_marker = bench.rows.replicated;
     assert_eq!(bench.on(Event::MarkerDone(true)), []);
-    assert_eq!(bench.scanner.figures(&bench.rows).markers, 1);
+    assert_eq!(bench.scanner.metrics(&bench.rows).markers, 1);
 
     // A new leader keeps the same schedule.
     bench.pass(MARKER_EVERY_MS / 2);
     assert_eq!(bench.on(Event::Role(None)), []);
     assert_eq!(bench.on(Event::Role(Some(2))), []);
     // A marker placed by an operator resets the schedule.
-    bench.rows.marked = bench.rows.replicated;
+    bench.rows.last_marker = bench.rows.replicated;
     assert_eq!(bench.pass(MARKER_EVERY_MS / 2), []);
     assert_eq!(bench.pass(MARKER_EVERY_MS / 2), [Effect::Marker]);
 }

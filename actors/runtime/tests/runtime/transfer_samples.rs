@@ -5,25 +5,26 @@ use okno_domain::{
     case::{
         self, Stamp, State, Step, StepRecord,
         handover::{Handover, HandoverEvent, Placement, Sending},
-        inbox::{Review, Verdict},
+        inbox::{Review, ReviewResult},
     },
     catalogue::{self, Catalogue, InSet, files},
     entity::Kind,
     file::{FileId, FileRef, Media},
-    level::PAPERS,
+    level::DOCUMENTS,
     message::Message,
     refusal::{SET_INCOMPLETE, refuse},
     transfer::{
-        Back, Event, Handed, Line, Order, Ordered, Part, Print, Purpose, Reply, Report, Root, Stands,
+        AuthorityResponse, Event, HandoverRecord, Line, LineStatus, Order, OrderKind, Part, Print, Purpose,
+        Reply, Report, Root,
     },
 };
-use okno_runtime::codec::{self, What};
+use okno_runtime::codec::{self, RecordKind};
 use okno_storage::commit::Record;
 use serde::Serialize;
 use std::sync::Arc;
 
-fn encoded<T: Serialize>(what: What, values: impl IntoIterator<Item = T>) -> Vec<Record> {
-    values.into_iter().map(|value| codec::encode_at(what, PAPERS, &value).expect("small")).collect()
+fn encoded<T: Serialize>(what: RecordKind, values: impl IntoIterator<Item = T>) -> Vec<Record> {
+    values.into_iter().map(|value| codec::encode_at(what, DOCUMENTS, &value).expect("small")).collect()
 }
 
 fn stamp() -> Stamp {
@@ -36,15 +37,16 @@ pub fn records() -> Vec<Record> {
 }
 
 fn of_registers() -> Vec<Record> {
-    use Stands::{Astray, Listed, Off, Out, PapersBack, RefusalBack, ResultBack, Returned};
+    use LineStatus::{Astray, Listed, Off, Out, PapersBack, RefusalBack, ResultBack, Returned};
     let file =
         |byte, media| FileRef {
             id: FileId([byte; 32]), size: 900, media, pages: 1, name: "реестр".into()
         };
     let print = Print { revision: 2, file: file(1, Media::Html) };
-    let handed = Handed {
-        given_by: "Вымыслова А.".into(), taken_by: "Курьеров К.".into(), stamp: stamp()
-    };
+    let handed =
+        HandoverRecord {
+            given_by: "Вымыслова А.".into(), taken_by: "Курьеров К.".into(), stamp: stamp()
+        };
     let (number, authority) = (String::from("7"), String::from("bureau"));
     let root = Root {
         number: number.clone(),
@@ -86,10 +88,10 @@ fn of_registers() -> Vec<Record> {
         Event::Cancelled(stamp()),
     ];
     let orders = [
-        Ordered::List { number, authority, purpose: Purpose::Sets, reason: "донесут".into() },
-        Ordered::Unlist,
-        Ordered::HandOver,
-        Ordered::CheckOff(Back {
+        OrderKind::List { number, authority, purpose: Purpose::Sets, reason: "донесут".into() },
+        OrderKind::Unlist,
+        OrderKind::HandOver,
+        OrderKind::CheckOff(AuthorityResponse {
             refusal: Some("нет оснований".into()),
             reference: "№ 5".into(),
             ready: true,
@@ -98,11 +100,14 @@ fn of_registers() -> Vec<Record> {
     let order = |what| Message::TransferOrder(Box::new(Order { by: origin("operator", "anna"), what }));
     let report = Message::TransferReport(Box::new(Report { answers: true, stands: Off, declined }));
     [
-        encoded(What::Root(Kind::Transfer), [root]),
-        encoded(What::Part(Kind::Transfer), lines.map(Part::Line)),
-        encoded(What::Event(Kind::Transfer), events),
-        encoded(What::Reply(Kind::Transfer), [Reply::None, Reply::Done { transfer: "tikhaya:7".into() }]),
-        encoded(What::Message, orders.map(order).into_iter().chain([report])),
+        encoded(RecordKind::Root(Kind::Transfer), [root]),
+        encoded(RecordKind::Part(Kind::Transfer), lines.map(Part::Line)),
+        encoded(RecordKind::Event(Kind::Transfer), events),
+        encoded(
+            RecordKind::Reply(Kind::Transfer),
+            [Reply::None, Reply::Done { transfer: "tikhaya:7".into() }],
+        ),
+        encoded(RecordKind::Message, orders.map(order).into_iter().chain([report])),
     ]
     .concat()
 }
@@ -112,13 +117,13 @@ fn of_cases() -> Vec<Record> {
         transfer: "tikhaya:7".into(),
         number: "7".into(),
         purpose: Purpose::Sets,
-        stands: Stands::Out,
+        stands: LineStatus::Out,
         reason: "донесут".into(),
     };
     let sending = Sending { asking: 1, reason: "донесут".into(), files: vec![FileId([3; 32])] };
     let [asked, refused] = [
-        Verdict::PapersAsked { what: "паспорт".into(), until: jiff::civil::date(2026, 3, 12) },
-        Verdict::Refused { reason: "не подписано".into() },
+        ReviewResult::PapersAsked { what: "паспорт".into(), until: jiff::civil::date(2026, 3, 12) },
+        ReviewResult::Refused { reason: "не подписано".into() },
     ]
     .map(|verdict| Review { verdict, stamp: stamp() });
     let handover = Handover {
@@ -142,8 +147,8 @@ fn of_cases() -> Vec<Record> {
     ];
     let parts = [case::Part::Handover(Arc::new(handover)), case::Part::Step(Arc::new(step))];
     [
-        encoded(What::Part(Kind::Case), parts),
-        encoded(What::Event(Kind::Case), events.map(|event| case::Event::Handover(Box::new(event)))),
+        encoded(RecordKind::Part(Kind::Case), parts),
+        encoded(RecordKind::Event(Kind::Case), events.map(|event| case::Event::Handover(Box::new(event)))),
     ]
     .concat()
 }
@@ -155,5 +160,5 @@ fn of_the_catalogue() -> Vec<Record> {
     for (document, set) in documents.iter_mut().zip([InSet::WithScan, InSet::Never, InSet::Required]) {
         document.set = set;
     }
-    encoded(What::Part(Kind::Catalogue), [catalogue::Part::Service(service)])
+    encoded(RecordKind::Part(Kind::Catalogue), [catalogue::Part::Service(service)])
 }

@@ -92,7 +92,7 @@ pub fn probe(id: &str) -> EntityRef {
 }
 
 pub fn settings(node_id: u64) -> RuntimeSettings {
-    let fatal = Arc::new(|reason: okno_runtime::End| panic!("the process would end: {reason}"));
+    let fatal = Arc::new(|reason: okno_runtime::FatalError| panic!("the process would end: {reason}"));
     let actors = ActorsSection { threads: 1, shards: 1, ..ActorsSection::default() };
     RuntimeSettings { actors, ..RuntimeSettings::new(node_id, fatal) }
 }
@@ -187,7 +187,7 @@ impl World {
     }
 
     /// Loads the fixture data: a catalogue, an office with a window, and an officer.
-    pub async fn furnish(&self) {
+    pub async fn seed(&self) {
         let load = files::read(&[fixture()], &Catalogue::empty("region")).expect("the fixture is right");
         let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.into() };
         self.done(&admin(), &target, AnyCommand::Catalogue(catalogue::Command::Load(load))).await;
@@ -273,10 +273,10 @@ pub fn request_at(ms: i64, n: u64) -> Uuid {
 }
 
 /// Polls until the closure returns a value. Panics after 10 s, which is far longer than anything here takes.
-pub async fn eventually<T>(what: &str, mut look: impl FnMut() -> Option<T>) -> T {
+pub async fn eventually<T>(what: &str, mut poll: impl FnMut() -> Option<T>) -> T {
     let until = Instant::now() + Duration::from_secs(60);
     loop {
-        if let Some(found) = look() {
+        if let Some(found) = poll() {
             return found;
         }
         assert!(Instant::now() < until, "never came about: {what}");

@@ -17,7 +17,7 @@ const SLACK_US: u64 = 5_000;
 
 /// The reason why a delivery timed out.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Why {
+pub enum LapseReason {
     /// The delivery was never acknowledged.
     Unheard,
     /// The delivery was not settled in time.
@@ -53,13 +53,13 @@ pub(super) struct Clocks {
     leaders: BTreeMap<u64, u64>,
     out: BTreeMap<(String, Token), Delivery>,
     /// The timeouts that leaders have reported: term, message id and token.
-    said: BTreeSet<(u64, String, Token)>,
+    declared: BTreeSet<(u64, String, Token)>,
 }
 
 impl Clocks {
     /// Returns true if the leader of this term has reported a timeout of this delivery.
-    pub fn said(&self, term: u64, id: &str, token: Token) -> bool {
-        self.said.contains(&(term, id.to_owned(), token))
+    pub fn declared(&self, term: u64, id: &str, token: Token) -> bool {
+        self.declared.contains(&(term, id.to_owned(), token))
     }
 
     pub fn handed(&mut self, id: &str, token: Token) {
@@ -68,7 +68,7 @@ impl Clocks {
     }
 
     /// Returns true if the leader of this term may time the delivery out now, for this reason.
-    fn may_lapse(&self, term: u64, id: &str, token: Token, why: Why) -> bool {
+    fn may_lapse(&self, term: u64, id: &str, token: Token, why: LapseReason) -> bool {
         let Some(delivery) = self.out.get(&(id.to_owned(), token)) else { return false };
         let over =
             |since_us: u64, span_us: u64| self.now_us + SLACK_US >= since_us + span_us * FAST.0 / FAST.1;
@@ -78,12 +78,12 @@ impl Clocks {
         let begun = if handed_in == term { heard.working_us } else { self.leaders.get(&term).copied() };
         let working = begun.max(heard.progressed_us);
         match why {
-            Why::Unheard => {
+            LapseReason::Unheard => {
                 let waited = delivery.lost || delivery.gone || over(delivery.handed_us, self.ack_us);
                 handed_in == term && heard.working_us.is_none() && waited
             }
-            Why::Overdue => working.is_some_and(|since| over(since, self.work_us)),
-            Why::Gone => delivery.gone && working.is_some(),
+            LapseReason::Overdue => working.is_some_and(|since| over(since, self.work_us)),
+            LapseReason::Gone => delivery.gone && working.is_some(),
         }
     }
 }
@@ -140,14 +140,14 @@ impl Exchange {
     }
 
     /// Checks a timeout that the leader of this term reports for a delivery.
-    pub fn lapses(&mut self, term: u64, id: &str, token: Token, why: Why) {
+    pub fn lapses(&mut self, term: u64, id: &str, token: Token, why: LapseReason) {
         match why {
-            Why::Unheard => self.facts.unheard += 1,
-            Why::Overdue => self.facts.overdue += 1,
-            Why::Gone => self.facts.gone += 1,
+            LapseReason::Unheard => self.facts.unheard += 1,
+            LapseReason::Overdue => self.facts.overdue += 1,
+            LapseReason::Gone => self.facts.gone += 1,
         }
-        self.clocks.said.insert((term, id.to_owned(), token));
-        self.facts.overdue_anew += u64::from(why == Why::Overdue && token.1 != term);
+        self.clocks.declared.insert((term, id.to_owned(), token));
+        self.facts.overdue_anew += u64::from(why == LapseReason::Overdue && token.1 != term);
         if !self.clocks.may_lapse(term, id, token, why) {
             let led = self.clocks.leaders.get(&term);
             let delivery = self.clocks.out.get(&(id.to_owned(), token));

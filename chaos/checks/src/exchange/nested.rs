@@ -2,7 +2,7 @@
 //! send requests to other channels. The message waits for all of them, and is then delivered again with their
 //! answers. Nested requests are limited in number, depth and time, so that no wait lasts forever.
 
-use super::{Digest, Exchange, Left, Message, Move, Said, Stand, Sub, Verdict, Wanted};
+use super::{Digest, Exchange, Left, Message, Move, MsgStatus, Reported, Sub, SubSpec, Verdict};
 use crate::invariants::Invariant;
 
 /// The maximum number of nested requests per message.
@@ -19,7 +19,7 @@ const DAY_MS: i64 = 24 * 3_600 * 1_000;
 impl Exchange {
     /// Checks a message that a channel accepts. A nested one must match what the connector holding its parent
     /// requested.
-    pub(super) fn taken_within(&mut self, channel: &str, message: &Message) {
+    pub(super) fn check_accepted(&mut self, channel: &str, message: &Message) {
         let Some((parent, _)) = message.id.rsplit_once('.').filter(|(parent, _)| parent.contains('.')) else {
             if message.depth != 0 || !message.subs.is_empty() {
                 self.breaches.add(Invariant::AsksBounded, format!("{channel} takes {message:?} of a case"));
@@ -28,7 +28,7 @@ impl Exchange {
         };
         let fine = self.message(parent).is_some_and(|parent| {
             let asked = parent.subs.iter().find(|sub| sub.id == message.id && sub.answer.is_none());
-            parent.stand == Stand::Asking
+            parent.stand == MsgStatus::Asking
                 && parent.depth + 1 == message.depth
                 && asked.is_some_and(|sub| sub.channel == channel && sub.body == message.body)
         });
@@ -54,28 +54,28 @@ impl Exchange {
         self.channels.values().find_map(|channel| channel.ended.get(id))
     }
 
-    /// Checks how an event changes a message's nested requests. `said` holds the holder's verdicts, if they
+    /// Checks how an event changes a message's nested requests. `reported` holds the holder's verdicts, if they
     /// caused the event.
-    pub(super) fn others_of(
+    pub(super) fn check_nested(
         &mut self,
         time_ms: i64,
         channel: &str,
         (before, after): (&Message, &Message),
         what: Move,
-        said: &[Said],
+        reported: &[Reported],
     ) {
         let fine = match what {
             Move::Asked => {
-                let wanted = said.iter().find_map(|said| match said {
-                    Said::Ask(wanted) if made(channel, before, after, wanted) => Some(wanted),
+                let wanted = reported.iter().find_map(|reported| match reported {
+                    Reported::Ask(wanted) if made(channel, before, after, wanted) => Some(wanted),
                     _ => None,
                 });
                 if let Some(wanted) = wanted {
-                    self.promise(time_ms, before, after, wanted);
+                    self.record_deadlines(time_ms, before, after, wanted);
                 }
                 wanted.is_some()
             }
-            Move::SubAnswered => self.answered_within(before, after),
+            Move::SubAnswered => self.nested_answered(before, after),
             // A message must not be dispatched while it is still waiting or after it has expired.
             Move::HandedOut => {
                 before.subs == after.subs
@@ -86,14 +86,14 @@ impl Exchange {
         };
         if !fine {
             let text = format!(
-                "{channel}: {what:?} at {time_ms}, said to be {said:?}, took {before:?} to {after:?}"
+                "{channel}: {what:?} at {time_ms}, said to be {reported:?}, took {before:?} to {after:?}"
             );
             self.breaches.add(Invariant::AsksBounded, text);
         }
     }
 
     /// Records the deadline of each new nested request.
-    fn promise(&mut self, time_ms: i64, before: &Message, after: &Message, wanted: &[Wanted]) {
+    fn record_deadlines(&mut self, time_ms: i64, before: &Message, after: &Message, wanted: &[SubSpec]) {
         self.facts.within += wanted.len() as u64;
         for (sub, wanted) in after.subs[before.subs.len()..].iter().zip(wanted) {
             let latest = time_ms.saturating_add(wanted.expires_ms.unwrap_or(DAY_MS));
@@ -104,11 +104,11 @@ impl Exchange {
 
     /// Returns true if exactly one nested request was answered, with the outcome that its channel recorded.
     /// The last answer must make the message ready.
-    fn answered_within(&mut self, before: &Message, after: &Message) -> bool {
+    fn nested_answered(&mut self, before: &Message, after: &Message) -> bool {
         let changed: Vec<(&Sub, &Sub)> =
             before.subs.iter().zip(&after.subs).filter(|(one, other)| one != other).collect();
-        let [(open, told)] = changed.as_slice() else { return false };
-        let Some(answer) = &told.answer else { return false };
+        let [(open, closed)] = changed.as_slice() else { return false };
+        let Some(answer) = &closed.answer else { return false };
         self.facts.within_answered += 1;
         self.facts.within_expired += u64::from(answer.0 == "expired");
         let as_ended = match self.left(&open.id) {
@@ -117,9 +117,9 @@ impl Exchange {
             None => answer.0 == "refused" && answer.1.is_none() && self.message(&open.id).is_none(),
         };
         let all = after.subs.iter().all(|sub| sub.answer.is_some());
-        let stand = if all { Stand::Ready } else { Stand::Asking };
-        let same = Sub { answer: None, ..(*told).clone() } == **open;
-        as_ended && same && before.subs.len() == after.subs.len() && after.stand == stand
+        let status = if all { MsgStatus::Ready } else { MsgStatus::Asking };
+        let same = Sub { answer: None, ..(*closed).clone() } == **open;
+        as_ended && same && before.subs.len() == after.subs.len() && after.stand == status
     }
 
     /// Checks the end of a message. It must not end while a nested request can still be answered, nor expire
@@ -128,7 +128,7 @@ impl Exchange {
         if outcome == "expired" && before.expires_ms.is_none_or(|at| time_ms < at) {
             self.breaches.add(Invariant::AsksBounded, format!("{before:?} expired at {time_ms}"));
         }
-        if before.stand != Stand::Asking {
+        if before.stand != MsgStatus::Asking {
             return;
         }
         let mut open = before.subs.iter().filter(|sub| sub.answer.is_none());
@@ -141,9 +141,9 @@ impl Exchange {
 
     /// Records the body of a failed attempt, which must be retained (R-I2). Each distinct body counts once,
     /// and beyond the limit the earliest ones and the newest remain.
-    pub(super) fn receives(&mut self, id: &str, said: &[Said]) {
-        let failed = said.iter().find_map(|said| match said {
-            Said::Fail(body) => Some(*body),
+    pub(super) fn receives(&mut self, id: &str, reported: &[Reported]) {
+        let failed = reported.iter().find_map(|reported| match reported {
+            Reported::Fail(body) => Some(*body),
             _ => None,
         });
         let Some(Some(body)) = failed else { return };
@@ -168,8 +168,8 @@ impl Exchange {
     }
 
     /// Checks that nested requests are refused as impossible only if they really exceed a limit.
-    pub(super) fn told_impossible(&mut self, verdict: &Verdict, reason: &str) {
-        let Said::Ask(wanted) = &verdict.said else { return };
+    pub(super) fn check_impossible(&mut self, verdict: &Verdict, reason: &str) {
+        let Reported::Ask(wanted) = &verdict.reported else { return };
         if reason != "SUBREQUEST_IMPOSSIBLE" {
             return;
         }
@@ -181,7 +181,7 @@ impl Exchange {
                 && wanted.iter().all(|wanted| wanted.channel != *code)
         });
         if possible {
-            let text = format!("{:?} of {} was refused as impossible", verdict.said, verdict.id);
+            let text = format!("{:?} of {} was refused as impossible", verdict.reported, verdict.id);
             self.breaches.add(Invariant::AsksBounded, text);
         }
     }
@@ -189,7 +189,7 @@ impl Exchange {
 
 /// Returns true if the nested requests were appended exactly as the connector requested, and are within the
 /// limits.
-fn made(channel: &str, before: &Message, after: &Message, wanted: &[Wanted]) -> bool {
+fn made(channel: &str, before: &Message, after: &Message, wanted: &[SubSpec]) -> bool {
     let had = before.subs.len();
     let kept = after.subs.get(..had) == Some(before.subs.as_slice());
     let new = after.subs.get(had..).unwrap_or_default();

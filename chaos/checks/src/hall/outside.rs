@@ -2,7 +2,7 @@
 //! takes effect once, and only if an authorised caller sent it. The events sent to the system must suffice
 //! for it to know every visitor's state.
 
-use super::{Hall, Stand, Ticket, show};
+use super::{Hall, Ticket, TicketStatus, show};
 use crate::{
     history::{Day, TicketName},
     invariants::Invariant,
@@ -14,7 +14,7 @@ pub type Outside = (String, String);
 
 /// An event that an external system submits.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Telling {
+pub struct InboundEvent {
     /// The caller that submitted the event on the system's behalf.
     pub by: String,
     pub event: Outside,
@@ -32,15 +32,15 @@ pub struct Taken {
 
 /// An event sent to an external system about one of our tickets, reduced to the visitor's state.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Told {
+pub struct OutboundEvent {
     /// The event's id, of the form `office:day:number:revision`.
     pub id: String,
     pub ticket: TicketName,
-    pub stand: Stand,
+    pub stand: TicketStatus,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Book {
+pub(super) struct Records {
     /// The day and ticket of each acceptance of an event. There can be several, because an event is
     /// remembered only until the end of the next day.
     taken: BTreeMap<Outside, Vec<(Day, Option<TicketName>)>>,
@@ -48,41 +48,41 @@ pub(super) struct Book {
     tickets: BTreeMap<(Day, Outside), TicketName>,
     /// The ids of the events sent, in order. `believed` holds the ticket states that the external system
     /// would derive from them.
-    told: Vec<String>,
+    sent: Vec<String>,
     ids: BTreeSet<String>,
-    believed: BTreeMap<TicketName, Stand>,
+    believed: BTreeMap<TicketName, TicketStatus>,
 }
 
 impl Hall {
     /// Returns true if the office's rules authorise the event's sender to act for its system.
-    fn may_tell(&self, telling: &Telling) -> bool {
-        self.rules.outside.get(&telling.event.0).is_some_and(|connectors| connectors.contains(&telling.by))
+    fn is_authorised(&self, inbound: &InboundEvent) -> bool {
+        self.rules.outside.get(&inbound.event.0).is_some_and(|connectors| connectors.contains(&inbound.by))
     }
 
-    /// Checks a queue commit. `telling` is the external event that caused it, if any, and `taken` lists the
+    /// Checks a queue commit. `inbound` is the external event that caused it, if any, and `taken` lists the
     /// events that it accepted.
-    pub fn told_by_outside(&mut self, telling: Option<&Telling>, taken: &[Taken]) {
-        match (telling, taken) {
+    pub fn check_inbound(&mut self, inbound: Option<&InboundEvent>, taken: &[Taken]) {
+        match (inbound, taken) {
             (None, []) => {}
-            (Some(telling), [one]) if one.event == telling.event => self.took(telling, one),
+            (Some(inbound), [one]) if one.event == inbound.event => self.took(inbound, one),
             _ => {
-                let text = format!("{telling:?} led to {taken:?}");
+                let text = format!("{inbound:?} led to {taken:?}");
                 self.breaches.add(Invariant::OutsideOnce, text);
             }
         }
     }
 
-    fn took(&mut self, telling: &Telling, taken: &Taken) {
-        if !self.may_tell(telling) {
+    fn took(&mut self, inbound: &InboundEvent, taken: &Taken) {
+        if !self.is_authorised(inbound) {
             let text =
-                format!("{} may not speak for {}, and {telling:?} was taken", telling.by, telling.event.0);
+                format!("{} may not speak for {}, and {inbound:?} was taken", inbound.by, inbound.event.0);
             self.breaches.add(Invariant::Refused, text);
         }
         self.facts.outside += 1;
-        let name = (telling.event.0.clone(), telling.ticket.clone());
+        let name = (inbound.event.0.clone(), inbound.ticket.clone());
         let known = taken.ticket.as_ref().and_then(|ticket| self.tickets.get(ticket));
         if known.and_then(|ticket| ticket.outside.as_ref()) != Some(&name) {
-            let text = format!("{telling:?} was taken for {:?}", taken.ticket);
+            let text = format!("{inbound:?} was taken for {:?}", taken.ticket);
             self.breaches.add(Invariant::OutsideOnce, text);
         }
         let own = self.outside.taken.entry(taken.event.clone()).or_default();
@@ -107,38 +107,38 @@ impl Hall {
     }
 
     /// Checks a response telling an external system that its event was accepted, now or earlier.
-    pub fn answered_outside(&mut self, telling: &Telling, ticket: Option<&TicketName>) {
-        let known = self.outside.taken.get(&telling.event);
+    pub fn answered_outside(&mut self, inbound: &InboundEvent, ticket: Option<&TicketName>) {
+        let known = self.outside.taken.get(&inbound.event);
         // If the event was resubmitted days later, the responses may arrive in either order.
         let of_one = |(_, own): &(Day, Option<TicketName>)| ticket.is_none() || own.as_ref() == ticket;
         let fine = known.is_some_and(|taken| taken.iter().any(of_one));
-        if !fine || !self.may_tell(telling) {
-            let text = format!("{telling:?} was told {ticket:?}, and is {known:?}");
+        if !fine || !self.is_authorised(inbound) {
+            let text = format!("{inbound:?} was told {ticket:?}, and is {known:?}");
             self.breaches.add(Invariant::OutsideOnce, text);
         }
     }
 
     /// Records an event sent to an external system, which must happen only once.
-    pub fn tells_outside(&mut self, told: Told) {
-        self.facts.told_outside += 1;
-        if !self.outside.ids.insert(told.id.clone()) {
-            self.breaches.add(Invariant::OutsideOnce, format!("{} was told twice", told.id));
+    pub fn record_outbound(&mut self, sent: OutboundEvent) {
+        self.facts.sent_outside += 1;
+        if !self.outside.ids.insert(sent.id.clone()) {
+            self.breaches.add(Invariant::OutsideOnce, format!("{} was told twice", sent.id));
         }
-        self.outside.told.push(told.id);
-        self.outside.believed.insert(told.ticket, told.stand);
+        self.outside.sent.push(sent.id);
+        self.outside.believed.insert(sent.ticket, sent.stand);
     }
 
     /// Checks the events that a node's journal would export from its beginning, once the run has quiesced.
     pub fn exported(&mut self, node: u64, ids: &[String]) {
-        if ids != self.outside.told {
-            let (found, told) = (ids.len(), self.outside.told.len());
+        if ids != self.outside.sent {
+            let (found, sent) = (ids.len(), self.outside.sent.len());
             let text =
-                format!("node {node} would tell {found} events otherwise than the {told} that were told");
+                format!("node {node} would tell {found} events otherwise than the {sent} that were told");
             self.breaches.add(Invariant::OutsideOnce, text);
         }
         let believes = |ticket: &Ticket| match (self.outside.believed.get(&ticket.name), &ticket.stand) {
-            (Some(Stand::PutOff { .. }), Stand::PutOff { .. }) => true,
-            (believed, stand) => believed == Some(stand),
+            (Some(TicketStatus::PutOff { .. }), TicketStatus::PutOff { .. }) => true,
+            (believed, status) => believed == Some(status),
         };
         let wrong = self.tickets.values().find(|ticket| !believes(ticket));
         if let Some(wrong) = wrong {

@@ -8,13 +8,22 @@ fn name(number: &str) -> TicketName {
     TicketName { day: 20_260_302, number: number.into() }
 }
 
-fn ticket(number: &str, since_ms: i64, revision: u32, stand: Stand) -> Ticket {
+fn ticket(number: &str, since_ms: i64, revision: u32, status: TicketStatus) -> Ticket {
     let (bound, outside) = (String::new(), None);
-    Ticket { name: name(number), group: 'А', since_ms, bound, at_head: false, revision, stand, outside }
+    Ticket {
+        name: name(number),
+        group: 'А',
+        since_ms,
+        bound,
+        at_head: false,
+        revision,
+        stand: status,
+        outside,
+    }
 }
 
-fn moved(ticket: Ticket, what: Move) -> Happened {
-    Happened::Moved { ticket, what, by_number: false }
+fn moved(ticket: Ticket, what: Move) -> QueueFact {
+    QueueFact::Moved { ticket, what, by_number: false }
 }
 
 fn hall() -> Hall {
@@ -24,23 +33,23 @@ fn hall() -> Hall {
 }
 
 /// Feeds the events to the checker one second apart, and returns the violated invariants.
-fn broken(hall: &mut Hall, all: impl IntoIterator<Item = Happened>) -> Vec<Invariant> {
+fn broken(hall: &mut Hall, all: impl IntoIterator<Item = QueueFact>) -> Vec<Invariant> {
     for (second, what) in (1..).zip(all) {
         hall.happened(second * 1_000, what);
     }
     hall.take_breaches().into_iter().map(|(id, _)| id).collect()
 }
 
-fn at(window: &str) -> Stand {
-    Stand::Called(window.into())
+fn at(window: &str) -> TicketStatus {
+    TicketStatus::Called(window.into())
 }
 
-fn taken(number: &str, since_ms: i64) -> Happened {
-    moved(ticket(number, since_ms, 1, Stand::Waiting), Move::Taken)
+fn taken(number: &str, since_ms: i64) -> QueueFact {
+    moved(ticket(number, since_ms, 1, TicketStatus::Waiting), Move::Taken)
 }
 
-fn window(unattended: Option<Unattended>) -> Happened {
-    Happened::Window(Window { number: "1".into(), unattended, leased: unattended.is_none() })
+fn window(unattended: Option<Unattended>) -> QueueFact {
+    QueueFact::Window(Window { number: "1".into(), unattended, leased: unattended.is_none() })
 }
 
 #[test]
@@ -49,25 +58,25 @@ fn a_visit_is_believed() {
     let visit = [
         taken("А001", 0),
         moved(ticket("А001", 0, 2, at("1")), Move::Called),
-        moved(ticket("А001", 0, 3, Stand::PutOff { until_ms: 4_000 }), Move::PutOff),
-        moved(ticket("А001", 0, 4, Stand::Waiting), Move::CameBack),
+        moved(ticket("А001", 0, 3, TicketStatus::PutOff { until_ms: 4_000 }), Move::PutOff),
+        moved(ticket("А001", 0, 4, TicketStatus::Waiting), Move::CameBack),
         moved(ticket("А001", 0, 5, at("1")), Move::Called),
-        moved(ticket("А001", 0, 6, Stand::InService("1".into())), Move::Begun),
-        moved(ticket("А001", 0, 7, Stand::Ended), Move::Finished),
+        moved(ticket("А001", 0, 6, TicketStatus::InService("1".into())), Move::Begun),
+        moved(ticket("А001", 0, 7, TicketStatus::Ended), Move::Finished),
     ];
     assert_eq!(broken(&mut hall, visit), []);
-    hall.told(&name("А001"), 7);
-    let held = Held {
+    hall.reported(&name("А001"), 7);
+    let held = FinalQueue {
         node: 1,
-        tickets: vec![ticket("А001", 0, 7, Stand::Ended)],
+        tickets: vec![ticket("А001", 0, 7, TicketStatus::Ended)],
         day: 20_260_302,
-        ..Held::default()
+        ..FinalQueue::default()
     };
     hall.held(&held, 9_000);
     assert_eq!(hall.take_breaches(), []);
-    hall.happened(10_000, Happened::Swept(vec![name("А001")]));
-    hall.told(&name("А001"), 7);
-    hall.held(&Held { tickets: Vec::new(), ..held }, 11_000);
+    hall.happened(10_000, QueueFact::Swept(vec![name("А001")]));
+    hall.reported(&name("А001"), 7);
+    hall.held(&FinalQueue { tickets: Vec::new(), ..held }, 11_000);
     assert_eq!(hall.take_breaches(), []);
     assert_eq!((hall.facts().served, hall.facts().came_back), (1, 1));
 }
@@ -86,8 +95,8 @@ fn who_is_served_twice_or_with_another_is_seen() {
         [
             taken("А001", 0),
             moved(ticket("А001", 0, 2, at("1")), Move::Called),
-            moved(ticket("А001", 0, 3, Stand::InService("1".into())), Move::Begun),
-            moved(ticket("А001", 0, 4, Stand::Ended), Move::Finished),
+            moved(ticket("А001", 0, 3, TicketStatus::InService("1".into())), Move::Begun),
+            moved(ticket("А001", 0, 4, TicketStatus::Ended), Move::Finished),
         ]
     };
     let again = moved(ticket("А001", 0, 5, at("2")), Move::Called);
@@ -102,7 +111,7 @@ fn who_is_served_twice_or_with_another_is_seen() {
     let other = [
         taken("А001", 0),
         moved(ticket("А001", 0, 2, at("1")), Move::Called),
-        moved(ticket("А001", 0, 3, Stand::InService("2".into())), Move::Begun),
+        moved(ticket("А001", 0, 3, TicketStatus::InService("2".into())), Move::Begun),
     ];
     assert_eq!(broken(&mut hall(), other), [Invariant::TicketOnce]);
 }
@@ -117,7 +126,7 @@ fn who_is_passed_over_beyond_the_bound_is_seen() {
             [
                 taken("А001", 0),
                 taken("А002", later_ms),
-                Happened::Moved { ticket, what: Move::Called, by_number },
+                QueueFact::Moved { ticket, what: Move::Called, by_number },
             ],
         )
     };
@@ -125,7 +134,7 @@ fn who_is_passed_over_beyond_the_bound_is_seen() {
     assert_eq!(pass(B + 1, false), [Invariant::FairTurn]);
     assert_eq!(pass(B + 1, true), [], "out of turn is out of turn");
     // Skipping a ticket that the window does not serve is not a violation.
-    let mut other = ticket("Б001", 0, 1, Stand::Waiting);
+    let mut other = ticket("Б001", 0, 1, TicketStatus::Waiting);
     other.group = 'Б';
     let call = moved(ticket("А001", 2 * B, 2, at("2")), Move::Called);
     assert_eq!(broken(&mut hall(), [moved(other, Move::Taken), taken("А001", 2 * B), call]), []);
@@ -137,15 +146,15 @@ fn who_does_not_come_back_or_comes_early_is_seen() {
         [
             taken("А001", 0),
             moved(ticket("А001", 0, 2, at("1")), Move::Called),
-            moved(ticket("А001", 0, 3, Stand::PutOff { until_ms }), Move::PutOff),
+            moved(ticket("А001", 0, 3, TicketStatus::PutOff { until_ms }), Move::PutOff),
         ]
     };
-    let back = moved(ticket("А001", 0, 4, Stand::Waiting), Move::CameBack);
+    let back = moved(ticket("А001", 0, 4, TicketStatus::Waiting), Move::CameBack);
     assert_eq!(broken(&mut hall(), off(60_000).into_iter().chain([back])), [Invariant::DeferredBack]);
     let mut hall = hall();
     assert_eq!(broken(&mut hall, off(60_000)), []);
-    let tickets = vec![ticket("А001", 0, 3, Stand::PutOff { until_ms: 60_000 })];
-    let held = Held { node: 1, tickets, day: 20_260_302, ..Held::default() };
+    let tickets = vec![ticket("А001", 0, 3, TicketStatus::PutOff { until_ms: 60_000 })];
+    let held = FinalQueue { node: 1, tickets, day: 20_260_302, ..FinalQueue::default() };
     hall.held(&held, 61_000);
     assert_eq!(hall.take_breaches(), []);
     hall.held(&held, 70_000);
@@ -155,7 +164,7 @@ fn who_does_not_come_back_or_comes_early_is_seen() {
 #[test]
 fn a_window_that_nobody_attends_calls_nobody_and_gives_its_visitor_back() {
     let left = |over| Some(Unattended { until_ms: 4_000, over });
-    let head = Ticket { at_head: true, ..ticket("А001", 0, 3, Stand::Waiting) };
+    let head = Ticket { at_head: true, ..ticket("А001", 0, 3, TicketStatus::Waiting) };
     let lost = || {
         [
             taken("А001", 0),
@@ -187,9 +196,9 @@ fn what_the_store_lost_or_made_up_is_seen() {
     let mut hall = hall();
     assert_eq!(broken(&mut hall, [taken("А001", 0)]), []);
     let day = 20_260_302;
-    let held = Held {
+    let held = FinalQueue {
         node: 1,
-        tickets: vec![ticket("А001", 0, 1, Stand::Waiting)],
+        tickets: vec![ticket("А001", 0, 1, TicketStatus::Waiting)],
         order: vec![name("А001")],
         day,
         windows: Vec::new(),
@@ -197,43 +206,46 @@ fn what_the_store_lost_or_made_up_is_seen() {
     hall.held(&held, 5_000);
     assert_eq!(hall.take_breaches(), []);
     for wrong in [
-        Held { node: 1, day, ..Held::default() },
-        Held { order: Vec::new(), ..held.clone() },
-        Held { tickets: vec![ticket("А001", 0, 2, at("1"))], ..held.clone() },
-        Held {
-            tickets: vec![ticket("А001", 0, 1, Stand::Waiting), ticket("А002", 0, 1, Stand::Ended)],
+        FinalQueue { node: 1, day, ..FinalQueue::default() },
+        FinalQueue { order: Vec::new(), ..held.clone() },
+        FinalQueue { tickets: vec![ticket("А001", 0, 2, at("1"))], ..held.clone() },
+        FinalQueue {
+            tickets: vec![
+                ticket("А001", 0, 1, TicketStatus::Waiting),
+                ticket("А002", 0, 1, TicketStatus::Ended),
+            ],
             ..held.clone()
         },
     ] {
         hall.held(&wrong, 5_000);
         assert!(hall.take_breaches().iter().any(|(id, _)| *id == Invariant::TicketKept), "{wrong:?}");
     }
-    hall.told(&name("А009"), 1);
-    hall.told(&name("А001"), 2);
-    hall.happened(6_000, Happened::Swept(vec![name("А001")]));
+    hall.reported(&name("А009"), 1);
+    hall.reported(&name("А001"), 2);
+    hall.happened(6_000, QueueFact::Swept(vec![name("А001")]));
     assert_eq!(hall.take_breaches().len(), 3, "unknown, ahead, and archived without an end");
 }
 
 #[test]
 fn a_slot_is_one_visitors() {
-    let slot = |booking: &str, stand| {
-        Happened::Slot(Slot { booking: booking.into(), service: "paper".into(), slot_ms: 7, stand })
+    let slot = |booking: &str, status| {
+        QueueFact::Slot(Slot { booking: booking.into(), service: "paper".into(), slot_ms: 7, stand: status })
     };
     let good = [
-        slot("1", SlotStand::Booked),
-        slot("1", SlotStand::Cancelled),
-        slot("2", SlotStand::Booked),
+        slot("1", SlotStatus::Booked),
+        slot("1", SlotStatus::Cancelled),
+        slot("2", SlotStatus::Booked),
         taken("А001", 0),
-        slot("2", SlotStand::Came(name("А001"))),
+        slot("2", SlotStatus::Came(name("А001"))),
     ];
     assert_eq!(broken(&mut hall(), good), []);
-    let twice = [slot("1", SlotStand::Booked), slot("2", SlotStand::Booked)];
+    let twice = [slot("1", SlotStatus::Booked), slot("2", SlotStatus::Booked)];
     assert_eq!(broken(&mut hall(), twice), [Invariant::SlotOnce]);
     let again = [
         taken("А001", 0),
-        slot("1", SlotStand::Booked),
-        slot("1", SlotStand::Came(name("А001"))),
-        slot("1", SlotStand::Came(name("А001"))),
+        slot("1", SlotStatus::Booked),
+        slot("1", SlotStatus::Came(name("А001"))),
+        slot("1", SlotStatus::Came(name("А001"))),
     ];
     assert_eq!(broken(&mut hall(), again), [Invariant::SlotOnce]);
 }
@@ -247,8 +259,8 @@ mod from_outside {
         TicketName { day: DAY, number: number.into() }
     }
 
-    fn told(by: &str, event: &str) -> Telling {
-        Telling { by: by.into(), event: ("elq".into(), event.into()), ticket: "v1".into() }
+    fn inbound(by: &str, event: &str) -> InboundEvent {
+        InboundEvent { by: by.into(), event: ("elq".into(), event.into()), ticket: "v1".into() }
     }
 
     fn took(event: &str, day: Day) -> Taken {
@@ -259,9 +271,10 @@ mod from_outside {
     fn registered() -> Hall {
         let mut hall = super::hall();
         let outside = Some(("elq".to_owned(), "v1".to_owned()));
-        let ticket = Ticket { name: name("А001"), outside, ..super::ticket("А001", 0, 1, Stand::Waiting) };
+        let ticket =
+            Ticket { name: name("А001"), outside, ..super::ticket("А001", 0, 1, TicketStatus::Waiting) };
         hall.happened(1_000, super::moved(ticket, Move::Taken));
-        hall.told_by_outside(Some(&told("elq-1", "e1")), &[took("e1", DAY)]);
+        hall.check_inbound(Some(&inbound("elq-1", "e1")), &[took("e1", DAY)]);
         assert_eq!(hall.take_breaches(), []);
         hall
     }
@@ -273,11 +286,11 @@ mod from_outside {
     #[test]
     fn what_was_taken_is_answered_with_its_ticket() {
         let mut hall = registered();
-        hall.answered_outside(&told("elq-1", "e1"), Some(&name("А001")));
+        hall.answered_outside(&inbound("elq-1", "e1"), Some(&name("А001")));
         assert_eq!(hall.take_breaches(), []);
-        hall.answered_outside(&told("elq-1", "e1"), Some(&name("А002")));
+        hall.answered_outside(&inbound("elq-1", "e1"), Some(&name("А002")));
         assert_eq!(broken(&mut hall), [Invariant::OutsideOnce], "another ticket");
-        hall.answered_outside(&told("elq-1", "e2"), None);
+        hall.answered_outside(&inbound("elq-1", "e2"), None);
         assert_eq!(broken(&mut hall), [Invariant::OutsideOnce], "never taken");
     }
 
@@ -285,7 +298,7 @@ mod from_outside {
     fn an_event_taken_twice_is_seen() {
         let again = |day| {
             let mut hall = registered();
-            hall.told_by_outside(Some(&told("elq-1", "e1")), &[took("e1", day)]);
+            hall.check_inbound(Some(&inbound("elq-1", "e1")), &[took("e1", day)]);
             broken(&mut hall)
         };
         assert_eq!(again(DAY), [Invariant::OutsideOnce]);
@@ -294,7 +307,8 @@ mod from_outside {
         // An external name identifies only one ticket per day.
         let mut hall = registered();
         let outside = Some(("elq".to_owned(), "v1".to_owned()));
-        let ticket = Ticket { name: name("А002"), outside, ..super::ticket("А002", 0, 1, Stand::Waiting) };
+        let ticket =
+            Ticket { name: name("А002"), outside, ..super::ticket("А002", 0, 1, TicketStatus::Waiting) };
         hall.happened(2_000, super::moved(ticket, Move::Taken));
         assert_eq!(broken(&mut hall), [Invariant::OutsideOnce]);
     }
@@ -302,34 +316,34 @@ mod from_outside {
     #[test]
     fn who_may_not_speak_and_effects_without_their_event_are_seen() {
         let mut hall = registered();
-        hall.told_by_outside(Some(&told("stranger", "e2")), &[took("e2", DAY)]);
+        hall.check_inbound(Some(&inbound("stranger", "e2")), &[took("e2", DAY)]);
         assert_eq!(broken(&mut hall), [Invariant::Refused]);
-        hall.told_by_outside(Some(&told("elq-1", "e3")), &[]);
+        hall.check_inbound(Some(&inbound("elq-1", "e3")), &[]);
         assert_eq!(broken(&mut hall), [Invariant::OutsideOnce], "it will be taken again");
-        hall.told_by_outside(None, &[took("e4", DAY)]);
+        hall.check_inbound(None, &[took("e4", DAY)]);
         assert_eq!(broken(&mut hall), [Invariant::OutsideOnce], "nobody told it");
         let other = Taken { ticket: Some(name("А007")), ..took("e5", DAY) };
-        hall.told_by_outside(Some(&told("elq-1", "e5")), &[other]);
+        hall.check_inbound(Some(&inbound("elq-1", "e5")), &[other]);
         assert_eq!(broken(&mut hall), [Invariant::OutsideOnce], "of another ticket");
     }
 
     #[test]
     fn who_is_told_all_knows_where_everybody_is() {
-        let tell = |hall: &mut Hall, revision: u32, stand| {
+        let tell = |hall: &mut Hall, revision: u32, status| {
             let id = format!("hall:2026-02-28:А001:{revision}");
-            hall.tells_outside(Told { id, ticket: name("А001"), stand });
+            hall.record_outbound(OutboundEvent { id, ticket: name("А001"), stand: status });
         };
         let mut hall = registered();
-        tell(&mut hall, 1, Stand::Waiting);
+        tell(&mut hall, 1, TicketStatus::Waiting);
         let ids = ["hall:2026-02-28:А001:1".to_owned()];
         hall.exported(1, &ids);
         assert_eq!(hall.take_breaches(), []);
         hall.exported(1, &[]);
         assert_eq!(broken(&mut hall), [Invariant::OutsideOnce], "the export leaves one out");
-        tell(&mut hall, 1, Stand::Waiting);
+        tell(&mut hall, 1, TicketStatus::Waiting);
         assert_eq!(broken(&mut hall), [Invariant::OutsideOnce], "one id twice");
         let mut hall = registered();
-        tell(&mut hall, 1, Stand::Called("1".into()));
+        tell(&mut hall, 1, TicketStatus::Called("1".into()));
         hall.exported(1, &ids);
         assert_eq!(broken(&mut hall), [Invariant::OutsideOnce], "not where the visitor is");
     }

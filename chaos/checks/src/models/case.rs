@@ -209,7 +209,7 @@ impl<'a> CaseModel<'a> {
         decisions
     }
 
-    fn shows(&self, state: &State<'a>, seen: &Seen) -> bool {
+    fn matches(&self, state: &State<'a>, seen: &Seen) -> bool {
         match (state.stage, seen) {
             (None, Seen::Absent) => true,
             (Some(stage), Seen::Case(case)) => {
@@ -249,7 +249,7 @@ impl<'a> Model for CaseModel<'a> {
 
     fn step(&self, state: &State<'a>, op: &Op<'a>, next: &mut Vec<State<'a>>) {
         if let (Call::ReadCase, Some(Outcome::Done { reply: Reply::Read(seen), .. })) = (op.call, op.seen) {
-            if self.shows(state, seen) {
+            if self.matches(state, seen) {
                 next.push(state.clone());
             }
             return;
@@ -274,7 +274,7 @@ impl<'a> Model for CaseModel<'a> {
         op.reads()
     }
 
-    fn alike(&self, one: &Op<'a>, other: &Op<'a>) -> bool {
+    fn equivalent(&self, one: &Op<'a>, other: &Op<'a>) -> bool {
         // Documents that no read ever showed are interchangeable, because their references were never
         // observed.
         let unseen = |op: &Op<'a>| match op.call {

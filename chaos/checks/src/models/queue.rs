@@ -9,17 +9,19 @@
 //! any later day possible by then, and a day that may be over may have had its tickets closed and removed. A
 //! postponement or a break may end once some clock may have reached its end, but not before.
 
+use self::outcomes::{days_of, tickets_of};
 use super::{Op, works_in};
 use crate::{
     history::{
         Call, Day, Destination, Office, Outcome, Phase, Purpose, QueueSeen, Reply, Seen, Setting, TicketName,
-        TicketSeen, WindowStand,
+        TicketSeen, WindowStatus,
     },
     linear::Model,
 };
 use status::{ahead, call, changed, receives};
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
+mod outcomes;
 mod status;
 
 /// The maximum number of tickets per prefix and day.
@@ -44,7 +46,7 @@ struct Window<'a> {
     number: &'a str,
     /// The day to which the state applies. On any other day the window has no state.
     day: Day,
-    stand: WindowStand,
+    stand: WindowStatus,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -93,11 +95,11 @@ struct Wait {
 
 enum Decision<'a> {
     Refused(&'static str),
-    Done(State<'a>, Seeing<'a>),
+    Done(State<'a>, Expected<'a>),
 }
 
 /// The reply that the model expects for a successful call.
-enum Seeing<'a> {
+enum Expected<'a> {
     /// A new ticket, with the possible range of visitors ahead of it.
     Taken(Ticket<'a>, RangeInclusive<u32>),
     Ticket(Ticket<'a>),
@@ -193,7 +195,7 @@ impl<'a> QueueModel<'a> {
             }
         }
         next.tickets.push(ticket);
-        Decision::Done(next, Seeing::Taken(ticket, ahead(office, &ticket, &others)))
+        Decision::Done(next, Expected::Taken(ticket, ahead(office, &ticket, &others)))
     }
 
     /// Returns whether `one` is called before `other`, or `None` if that is unknown. Each comes with its
@@ -226,7 +228,7 @@ impl<'a> QueueModel<'a> {
         let letters = office.windows.get(window).map_or(&[][..], Vec::as_slice);
         let serves = |letter: char| letters.is_empty() || letters.contains(&letter);
         let calls = |ticket: &Ticket<'_>| {
-            let free = ticket.bound.is_empty() || !state.works(ticket.bound, day);
+            let free = ticket.bound.is_empty() || !state.is_staffed(ticket.bound, day);
             ticket.day == day && (ticket.bound == window || serves(ticket.group) && free)
         };
         // Collect the waiting tickets, and the postponed ones that may be back.
@@ -264,10 +266,10 @@ impl<'a> QueueModel<'a> {
         if state.held_by(window, day) {
             return (Some("WINDOW_BUSY"), false);
         }
-        match state.stand(window, day) {
-            Some(WindowStand::Closed) => (Some("WINDOW_CLOSED"), false),
-            Some(WindowStand::Break { until_ms }) => (Some("WINDOW_ON_BREAK"), until_ms <= latest_ms),
-            Some(WindowStand::Open) | None => (None, true),
+        match state.status(window, day) {
+            Some(WindowStatus::Closed) => (Some("WINDOW_CLOSED"), false),
+            Some(WindowStatus::Break { until_ms }) => (Some("WINDOW_ON_BREAK"), until_ms <= latest_ms),
+            Some(WindowStatus::Open) | None => (None, true),
         }
     }
 
@@ -300,7 +302,7 @@ impl<'a> QueueModel<'a> {
         self.calls(state, op, window, |day| {
             self.with_ticket(state, name, op.latest_day, |known| {
                 let elsewhere =
-                    !known.bound.is_empty() && known.bound != window && state.works(known.bound, day);
+                    !known.bound.is_empty() && known.bound != window && state.is_staffed(known.bound, day);
                 vec![match known.place {
                     _ if known.day != day => Decision::Refused("TICKET_STATE"),
                     Place::Waiting | Place::PutOff(_) if elsewhere => Decision::Refused("TICKET_BOUND"),
@@ -385,13 +387,13 @@ impl<'a> QueueModel<'a> {
         state: &State<'a>,
         op: &Op<'a>,
         window: &'a str,
-        decide: impl Fn(Day) -> Result<WindowStand, &'static str>,
+        decide: impl Fn(Day) -> Result<WindowStatus, &'static str>,
     ) -> Vec<Decision<'a>> {
         let on = |day| match decide(day) {
-            Ok(stand) => {
+            Ok(status) => {
                 let mut next = state.clone();
-                let after = next.put(Window { number: window, day, stand });
-                Decision::Done(next, Seeing::Window(after))
+                let after = next.put(Window { number: window, day, stand: status });
+                Decision::Done(next, Expected::Window(after))
             }
             Err(reason) => Decision::Refused(reason),
         };
@@ -515,14 +517,14 @@ impl<'a> QueueModel<'a> {
                     }]
                 })
             }
-            Call::OpenWindow { window } => self.window(state, op, window, |_| Ok(WindowStand::Open)),
+            Call::OpenWindow { window } => self.window(state, op, window, |_| Ok(WindowStatus::Open)),
             Call::CloseWindow { window } => self.window(state, op, window, |day| {
-                if state.held_by(window, day) { Err("WINDOW_BUSY") } else { Ok(WindowStand::Closed) }
+                if state.held_by(window, day) { Err("WINDOW_BUSY") } else { Ok(WindowStatus::Closed) }
             }),
             Call::StartBreak { window, .. } => {
                 let until_ms = match op.seen {
                     Some(Outcome::Done { reply: Reply::Window(seen), .. }) => match seen.stand {
-                        WindowStand::Break { until_ms } => until_ms,
+                        WindowStatus::Break { until_ms } => until_ms,
                         _ => 0,
                     },
                     _ => 0,
@@ -531,7 +533,7 @@ impl<'a> QueueModel<'a> {
                     if state.held_by(window, day) {
                         return Err("WINDOW_BUSY");
                     }
-                    receives(state, window, day, office).map(|()| WindowStand::Break { until_ms })
+                    receives(state, window, day, office).map(|()| WindowStatus::Break { until_ms })
                 })
             }
             // Case calls and invalid requests can never be applied to a queue.
@@ -576,7 +578,7 @@ impl<'a> QueueModel<'a> {
         decisions
     }
 
-    fn shows(&self, state: &State<'a>, seen: &Seen) -> bool {
+    fn matches(&self, state: &State<'a>, seen: &Seen) -> bool {
         match seen {
             Seen::Absent => state.day == 0,
             Seen::Queue(QueueSeen { day, tickets, windows, .. }) => {
@@ -585,7 +587,7 @@ impl<'a> QueueModel<'a> {
                 let all = tickets.len() == of_day || (tickets.is_empty() && self.later_than(state.day));
                 let shown = windows.as_ref().is_none_or(|windows| {
                     windows.len() == state.windows.len()
-                        && state.windows.iter().all(|own| windows.iter().any(|seen| own.shows(seen)))
+                        && state.windows.iter().all(|own| windows.iter().any(|seen| own.matches(seen)))
                 });
                 *day == state.day
                     && all
@@ -596,7 +598,7 @@ impl<'a> QueueModel<'a> {
                             .tickets
                             .iter()
                             .find(|ticket| ticket.is(&seen.name))
-                            .is_some_and(|own| own.shows(seen) || self.closed_by_its_day(own, seen))
+                            .is_some_and(|own| own.matches(seen) || self.closed_by_its_day(own, seen))
                     })
             }
             Seen::Case(_) => false,
@@ -615,31 +617,6 @@ impl<'a> QueueModel<'a> {
     }
 }
 
-/// Returns the dates that appear in a reply.
-fn days_of(outcome: &Outcome) -> Vec<Day> {
-    let Outcome::Done { reply, .. } = outcome else { return Vec::new() };
-    match reply {
-        Reply::TicketTaken { ticket, .. } | Reply::Ticket(ticket) => vec![ticket.name.day],
-        // A window can be opened on a day that has no ticket yet.
-        Reply::Window(window) => vec![window.day],
-        Reply::Read(Seen::Queue(queue)) => {
-            let windows = queue.windows.iter().flatten().map(|window| window.day);
-            windows.chain((queue.day != 0).then_some(queue.day)).collect()
-        }
-        _ => Vec::new(),
-    }
-}
-
-/// Returns the tickets that appear in a reply.
-fn tickets_of(outcome: &Outcome) -> &[TicketSeen] {
-    let Outcome::Done { reply, .. } = outcome else { return &[] };
-    match reply {
-        Reply::TicketTaken { ticket, .. } | Reply::Ticket(ticket) => std::slice::from_ref(ticket),
-        Reply::Read(Seen::Queue(queue)) => &queue.tickets,
-        _ => &[],
-    }
-}
-
 impl<'a> Model for QueueModel<'a> {
     type State = State<'a>;
     type Op = Op<'a>;
@@ -650,7 +627,7 @@ impl<'a> Model for QueueModel<'a> {
 
     fn step(&self, state: &State<'a>, op: &Op<'a>, next: &mut Vec<State<'a>>) {
         if let (Call::ReadQueue, Some(Outcome::Done { reply: Reply::Read(seen), .. })) = (op.call, op.seen) {
-            if self.shows(state, seen) {
+            if self.matches(state, seen) {
                 next.push(state.clone());
             }
             return;
@@ -659,7 +636,9 @@ impl<'a> Model for QueueModel<'a> {
         for decision in self.decide(state, op) {
             let after = match (decision, op.seen) {
                 (Decision::Done(state, _), None) => state,
-                (Decision::Done(state, seeing), Some(Outcome::Done { reply, .. })) if seeing.is(reply) => {
+                (Decision::Done(state, expected), Some(Outcome::Done { reply, .. }))
+                    if expected.is(reply) =>
+                {
                     state
                 }
                 (Decision::Refused(reason), Some(Outcome::Refused(seen))) if reason == seen => state.clone(),
@@ -685,14 +664,14 @@ impl<'a> Model for QueueModel<'a> {
     }
 }
 
-impl Seeing<'_> {
+impl Expected<'_> {
     fn is(&self, reply: &Reply) -> bool {
         match (self, reply) {
             (Self::Taken(own, before), Reply::TicketTaken { ticket, ahead }) => {
-                own.shows(ticket) && before.contains(ahead)
+                own.matches(ticket) && before.contains(ahead)
             }
-            (Self::Ticket(own), Reply::Ticket(ticket)) => own.shows(ticket),
-            (Self::Window(own), Reply::Window(window)) => own.shows(window),
+            (Self::Ticket(own), Reply::Ticket(ticket)) => own.matches(ticket),
+            (Self::Window(own), Reply::Window(window)) => own.matches(window),
             _ => false,
         }
     }

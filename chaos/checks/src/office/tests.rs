@@ -11,12 +11,15 @@ fn receipt() -> Receipt {
 
 /// Returns a ledger in which generation 1 has added a document, accepted a case and issued a ticket while
 /// offline.
-fn alone() -> Ledger {
+fn offline() -> Ledger {
     let mut ledger = Ledger::default();
-    let asked =
-        [(1, Leaves::Paper, CASE, "d1"), (2, Leaves::Paper, CASE, "accept"), (3, Leaves::Ticket, "q", "A1")];
-    for (id, leaves, entity, mark) in asked {
-        ledger.asked(id, leaves, entity.into(), mark.into());
+    let requests = [
+        (1, Trace::CaseChange, CASE, "d1"),
+        (2, Trace::CaseChange, CASE, "accept"),
+        (3, Trace::Ticket, "q", "A1"),
+    ];
+    for (id, trace, entity, mark) in requests {
+        ledger.requested(id, trace, entity.into(), mark.into());
         ledger.decides(id, 1);
         ledger.done(id, Some(1), None);
     }
@@ -26,14 +29,14 @@ fn alone() -> Ledger {
 
 /// Returns the invariants violated if the marks arrive in this order and `change` then modifies the ledger
 /// and the final state.
-fn judged(marks: &[&str], change: impl FnOnce(&mut Ledger, &mut Held)) -> Vec<Invariant> {
-    let mut ledger = alone();
+fn violations(marks: &[&str], change: impl FnOnce(&mut Ledger, &mut FinalState)) -> Vec<Invariant> {
+    let mut ledger = offline();
     marks.iter().for_each(|mark| ledger.arrived(CASE.into(), (*mark).into()));
     ledger.arrived("q".into(), "A1".into());
     let marks = marks.iter().map(|mark| ((*mark).to_owned(), 5)).collect();
-    let case = HeldCase { marks, number: receipt().number, receipt: Some(receipt()) };
-    let tickets = vec![HeldTicket { mark: "A1".into(), day: String::new(), window: None }];
-    let mut held = Held { cases: [(CASE.into(), case)].into(), tickets, ..Held::default() };
+    let case = FinalCase { marks, number: receipt().number, receipt: Some(receipt()) };
+    let tickets = vec![FinalTicket { mark: "A1".into(), day: String::new(), window: None }];
+    let mut held = FinalState { cases: [(CASE.into(), case)].into(), tickets, ..FinalState::default() };
     change(&mut ledger, &mut held);
     ledger.finish(&held);
     ledger.take_breaches().into_iter().map(|(id, _)| id).collect()
@@ -41,56 +44,59 @@ fn judged(marks: &[&str], change: impl FnOnce(&mut Ledger, &mut Held)) -> Vec<In
 
 #[test]
 fn papers_are_there_once_and_in_order_or_in_a_task() {
-    assert_eq!(judged(&["d1", "accept"], |_, _| {}), []);
-    assert_eq!(judged(&["accept"], |_, _| {}), [Invariant::OfficeKept]);
-    assert_eq!(judged(&["accept"], |ledger, _| ledger.task(Some(1), false)), []);
-    assert_eq!(judged(&["accept"], |ledger, _| ledger.task(Some(1), true)), [Invariant::OfficeKept]);
-    assert_eq!(judged(&["d1", "d1", "accept"], |_, _| {}), [Invariant::OfficeKept]);
-    assert_eq!(judged(&["accept", "d1"], |_, _| {}), [Invariant::OfficeOrder]);
+    assert_eq!(violations(&["d1", "accept"], |_, _| {}), []);
+    assert_eq!(violations(&["accept"], |_, _| {}), [Invariant::OfficeKept]);
+    assert_eq!(violations(&["accept"], |ledger, _| ledger.task(Some(1), false)), []);
+    assert_eq!(violations(&["accept"], |ledger, _| ledger.task(Some(1), true)), [Invariant::OfficeKept]);
+    assert_eq!(violations(&["d1", "d1", "accept"], |_, _| {}), [Invariant::OfficeKept]);
+    assert_eq!(violations(&["accept", "d1"], |_, _| {}), [Invariant::OfficeOrder]);
 }
 
 #[test]
 fn what_visitors_hold_stays_true_and_their_own() {
     let whole = ["d1", "accept"];
-    let later = |_: &mut Ledger, held: &mut Held| {
+    let later = |_: &mut Ledger, held: &mut FinalState| {
         held.cases.values_mut().for_each(|case| case.receipt = Some(Receipt { accepted_ms: 6, ..receipt() }));
     };
-    assert_eq!(judged(&whole, later), [Invariant::ReceiptTrue]);
-    assert_eq!(judged(&whole, |ledger, _| ledger.shown(1, &[("d1".into(), 4)])), [Invariant::ReceiptTrue]);
-    let twin = |_: &mut Ledger, held: &mut Held| {
-        held.cases.insert("case/2".into(), HeldCase { number: receipt().number, ..HeldCase::default() });
+    assert_eq!(violations(&whole, later), [Invariant::ReceiptTrue]);
+    assert_eq!(
+        violations(&whole, |ledger, _| ledger.shown(1, &[("d1".into(), 4)])),
+        [Invariant::ReceiptTrue]
+    );
+    let twin = |_: &mut Ledger, held: &mut FinalState| {
+        held.cases.insert("case/2".into(), FinalCase { number: receipt().number, ..FinalCase::default() });
     };
-    assert_eq!(judged(&whole, twin), [Invariant::CaseNumberOnce]);
-    let again = |ledger: &mut Ledger, _: &mut Held| {
-        ledger.asked(4, Leaves::Ticket, "q".into(), String::new());
+    assert_eq!(violations(&whole, twin), [Invariant::CaseNumberOnce]);
+    let again = |ledger: &mut Ledger, _: &mut FinalState| {
+        ledger.requested(4, Trace::Ticket, "q".into(), String::new());
         ledger.done(4, None, Some("A1".into()));
     };
-    assert_eq!(judged(&whole, again), [Invariant::NumbersUnique]);
-    let ghost = |_: &mut Ledger, held: &mut Held| {
-        held.tickets.push(HeldTicket { mark: "A2".into(), day: String::new(), window: None })
+    assert_eq!(violations(&whole, again), [Invariant::NumbersUnique]);
+    let ghost = |_: &mut Ledger, held: &mut FinalState| {
+        held.tickets.push(FinalTicket { mark: "A2".into(), day: String::new(), window: None })
     };
-    assert_eq!(judged(&whole, ghost), [Invariant::OfficeKept]);
+    assert_eq!(violations(&whole, ghost), [Invariant::OfficeKept]);
 }
 
 #[test]
 fn a_machine_that_was_given_up_is_heard_only_when_admitted() {
     for (admitted, broken) in [(false, vec![Invariant::OfficeFenced]), (true, vec![])] {
-        let late = |ledger: &mut Ledger, held: &mut Held| {
-            ledger.given_up(1, false);
-            ledger.asked(4, Leaves::Paper, CASE.into(), "d2".into());
+        let late = |ledger: &mut Ledger, held: &mut FinalState| {
+            ledger.retired(1, false);
+            ledger.requested(4, Trace::CaseChange, CASE.into(), "d2".into());
             ledger.decides(4, 1);
             ledger.done(4, Some(1), None);
-            ledger.given_up(1, admitted);
+            ledger.retired(1, admitted);
             ledger.arrived(CASE.into(), "d2".into());
             held.cases.values_mut().for_each(|case| case.marks.push(("d2".into(), 5)));
         };
-        assert_eq!(judged(&["d1", "accept"], late), broken);
+        assert_eq!(violations(&["d1", "accept"], late), broken);
     }
 }
 
 #[test]
 fn an_office_is_back_only_when_the_cluster_has_its_papers() {
-    let mut ledger = alone();
+    let mut ledger = offline();
     ledger.arrived(CASE.into(), "d1".into());
     ledger.returned(1);
     assert!(matches!(ledger.take_breaches()[..], [(Invariant::OfficeReturns, _)]));
@@ -101,6 +107,9 @@ fn an_office_is_back_only_when_the_cluster_has_its_papers() {
 
 #[test]
 fn nobody_waits_for_longer_than_three_seconds() {
-    assert_eq!(judged(&["d1", "accept"], |ledger, _| ledger.waited(3_000, true)), []);
-    assert_eq!(judged(&["d1", "accept"], |ledger, _| ledger.waited(3_001, false)), [Invariant::OfficeGoesOn]);
+    assert_eq!(violations(&["d1", "accept"], |ledger, _| ledger.waited(3_000, true)), []);
+    assert_eq!(
+        violations(&["d1", "accept"], |ledger, _| ledger.waited(3_001, false)),
+        [Invariant::OfficeGoesOn]
+    );
 }

@@ -2,12 +2,12 @@
 
 use super::*;
 use crate::{
-    invariants::{Invariant, Verdict},
-    report::{Mark, Timeline},
+    invariants::{CheckResult, Invariant},
+    report::{Marker, Timeline},
 };
 
-fn verdict(id: Invariant, held: bool, detail: &str) -> Verdict {
-    Verdict { id, held, detail: detail.into() }
+fn verdict(id: Invariant, held: bool, detail: &str) -> CheckResult {
+    CheckResult { id, held, detail: detail.into() }
 }
 
 fn counted(rows: &[(&str, u64)]) -> BTreeMap<String, u64> {
@@ -15,7 +15,7 @@ fn counted(rows: &[(&str, u64)]) -> BTreeMap<String, u64> {
 }
 
 /// Returns a timeline with 50 ms buckets, no writes during `quiet`, and slow responses right after it.
-fn timeline(buckets: usize, quiet: std::ops::Range<usize>, marks: Vec<Mark>) -> Timeline {
+fn timeline(buckets: usize, quiet: std::ops::Range<usize>, marks: Vec<Marker>) -> Timeline {
     let acknowledged = (0..buckets).map(|at| {
         let busy = 40 + (at * 7 % 13) as u64;
         if quiet.contains(&at) { 0 } else { busy }
@@ -33,8 +33,8 @@ fn timeline(buckets: usize, quiet: std::ops::Range<usize>, marks: Vec<Mark>) -> 
     }
 }
 
-fn mark(at_ms: u64, until_ms: Option<u64>, what: &str) -> Mark {
-    Mark { at_ms, what: what.into(), until_ms }
+fn mark(at_ms: u64, until_ms: Option<u64>, what: &str) -> Marker {
+    Marker { at_ms, what: what.into(), until_ms }
 }
 
 fn held() -> DrillReport {
@@ -274,7 +274,7 @@ fn what_broke_cannot_be_overlooked() {
 #[test]
 fn timelines_of_any_shape_are_drawn() {
     let mut drill = held();
-    let marks: Vec<Mark> = (0..500).map(|at| mark(at, Some(at / 2), "strobe")).collect();
+    let marks: Vec<Marker> = (0..500).map(|at| mark(at, Some(at / 2), "strobe")).collect();
     let shapes = [
         Timeline::default(),
         Timeline { bucket_ms: 0, acknowledged: vec![1, 2], ..Timeline::default() },

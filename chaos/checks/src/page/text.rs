@@ -71,7 +71,7 @@ pub fn duration(ms: u64) -> String {
 
 /// Formats a measurement whose name ends with its unit. Returns the name without the unit, and the value with
 /// it.
-pub fn figure(name: &str, value: f64) -> (String, String) {
+pub fn measurement(name: &str, value: f64) -> (String, String) {
     const UNITS: &[(&str, &str)] = &[
         ("_per_second", "/s"),
         ("_per_s", "/s"),
@@ -83,13 +83,13 @@ pub fn figure(name: &str, value: f64) -> (String, String) {
         ("_us", "µs"),
         ("_s", "s"),
     ];
-    let told = |name: &str| name.replace('_', " ");
+    let spaced = |name: &str| name.replace('_', " ");
     for (suffix, unit) in UNITS {
         if let Some(rest) = name.strip_suffix(suffix).filter(|rest| !rest.is_empty()) {
-            return (told(rest), format!("{}\u{202f}{unit}", decimal(value)));
+            return (spaced(rest), format!("{}\u{202f}{unit}", decimal(value)));
         }
     }
-    (told(name), decimal(value))
+    (spaced(name), decimal(value))
 }
 
 #[cfg(test)]
@@ -112,8 +112,8 @@ mod tests {
             decimals.map(|value| plain(decimal(value))),
             ["0", "0.123", "1.23", "12.3", "1 235", "−2.50", "–"]
         );
-        let (name, value) = figure("fsync_p99_ms", 4.25);
+        let (name, value) = measurement("fsync_p99_ms", 4.25);
         assert_eq!((name.as_str(), plain(value).as_str()), ("fsync p99", "4.25 ms"));
-        assert_eq!(figure("elections", 3.0), ("elections".to_owned(), "3".to_owned()));
+        assert_eq!(measurement("elections", 3.0), ("elections".to_owned(), "3".to_owned()));
     }
 }

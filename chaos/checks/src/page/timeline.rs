@@ -6,7 +6,7 @@
 //! acknowledged write.
 
 use super::text::{Escaped, count, decimal, duration};
-use crate::report::{Mark, Timeline};
+use crate::report::{Marker, Timeline};
 use std::fmt::Write;
 
 const WIDTH: f64 = 960.0;
@@ -293,7 +293,7 @@ impl<'a> Plot<'a> {
     }
 
     /// Draws the faults that have a duration as background bands.
-    fn bands(&self, page: &mut String, marks: &[Mark]) {
+    fn bands(&self, page: &mut String, marks: &[Marker]) {
         for mark in marks.iter().take(MARKS_MAX) {
             let Some(until) = mark.until_ms else { continue };
             let x = self.x(mark.at_ms);
@@ -307,7 +307,7 @@ impl<'a> Plot<'a> {
     }
 
     /// Draws a vertical line at the start of each event, with its number in the list.
-    fn lines(&self, page: &mut String, marks: &[Mark]) {
+    fn lines(&self, page: &mut String, marks: &[Marker]) {
         let mut last = f64::NEG_INFINITY;
         for (number, mark) in marks.iter().take(MARKS_MAX).enumerate() {
             let x = self.x(mark.at_ms);
@@ -346,7 +346,7 @@ impl<'a> Plot<'a> {
     }
 }
 
-fn list(page: &mut String, marks: &[Mark]) {
+fn list(page: &mut String, marks: &[Marker]) {
     if marks.is_empty() {
         return;
     }

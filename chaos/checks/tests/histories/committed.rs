@@ -67,8 +67,8 @@ fn the_shortest_broken_part_is_told() {
     let (_, lost) =
         committed("bad").into_iter().find(|(name, _)| name == "lost-update").expect("it is committed");
     let examined = examine(&lost.history);
-    let told = examined.verdicts.iter().find(|verdict| !verdict.held).map(|verdict| verdict.detail.clone());
-    let told = told.expect("it is broken");
-    assert!(told.contains("case c1: no order of the 3 operations that had ended by 7"), "{told}");
-    assert!(told.contains("client 2: AddDocument"), "{told}");
+    let detail = examined.verdicts.iter().find(|verdict| !verdict.held).map(|verdict| verdict.detail.clone());
+    let detail = detail.expect("it is broken");
+    assert!(detail.contains("case c1: no order of the 3 operations that had ended by 7"), "{detail}");
+    assert!(detail.contains("client 2: AddDocument"), "{detail}");
 }

@@ -171,7 +171,7 @@ fn open() -> Call {
 }
 
 /// Changes one outcome into one that no execution of these calls can produce.
-fn lie(history: &mut History, at: usize) -> Option<String> {
+fn falsify(history: &mut History, at: usize) -> Option<String> {
     let count = history.operations.len();
     // A document with an unknown outcome may take the next number and be removed again, which would make the
     // change undetectable.
@@ -181,7 +181,7 @@ fn lie(history: &mut History, at: usize) -> Option<String> {
     let beyond = if history.operations.iter().any(unknown) { count as u32 } else { 1 };
     for nth in (0..count).map(|nth| (at + nth) % count) {
         let operation = &mut history.operations[nth];
-        let told = format!("{:?} → {:?}", operation.call, operation.outcome);
+        let original = format!("{:?} → {:?}", operation.call, operation.outcome);
         match (&operation.call, &mut operation.outcome) {
             // No other call can give this document that number.
             (Call::AddDocument { .. }, Outcome::Done { reply: Reply::DocumentAdded { document }, .. }) => {
@@ -202,7 +202,7 @@ fn lie(history: &mut History, at: usize) -> Option<String> {
             }
             _ => continue,
         }
-        return Some(told);
+        return Some(original);
     }
     None
 }
@@ -224,7 +224,7 @@ proptest! {
     #[test]
     fn what_cannot_have_happened_is_rejected(plans in plans(), at in 0..60_usize) {
         let mut history = history(&plans);
-        if let Some(told) = lie(&mut history, at) {
+        if let Some(told) = falsify(&mut history, at) {
             let examined = examine(&history);
             prop_assert!(!broken(&examined).is_empty(), "{told} was changed and accepted: {history:#?}");
         }

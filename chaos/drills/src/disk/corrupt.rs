@@ -104,12 +104,12 @@ pub fn remove(file: &Path) {
 }
 
 /// A copy of a stopped node's data, used to restore it after a corruption test.
-pub struct Copy {
+pub struct SavedData {
     data: PathBuf,
     copy: PathBuf,
 }
 
-impl Copy {
+impl SavedData {
     pub fn take(data: &Path, scratch: &Path) -> Self {
         let copy = scratch.join("intact");
         copy_folder(data, &copy);
@@ -117,13 +117,13 @@ impl Copy {
     }
 
     /// Replaces the node's data with the copy.
-    pub fn put_back(&self) {
+    pub fn restore(&self) {
         std::fs::remove_dir_all(&self.data).expect("a stopped node's data can be removed");
         copy_folder(&self.copy, &self.data);
     }
 }
 
-impl Drop for Copy {
+impl Drop for SavedData {
     fn drop(&mut self) {
         // Ignore errors, because the drill's temporary directory is deleted anyway.
         let _ = std::fs::remove_dir_all(&self.copy);
@@ -164,7 +164,7 @@ mod tests {
         );
         assert_eq!(written(&log), 10_000);
 
-        let copy = Copy::take(&data, folder.path());
+        let copy = SavedData::take(&data, folder.path());
         let mut random = rand_chacha::ChaCha8Rng::seed_from_u64(1);
         let offset = flip_at(&log, 5_000, &mut random);
         assert_eq!(offset, 6_000, "the first byte from there on that holds something");
@@ -175,7 +175,7 @@ mod tests {
 
         truncate(&log, 2_500);
         assert_eq!(std::fs::metadata(&log).expect("there").len(), 2_500);
-        copy.put_back();
+        copy.restore();
         assert_eq!(std::fs::read(&log).expect("read"), bytes);
     }
 }

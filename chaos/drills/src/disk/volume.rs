@@ -77,7 +77,7 @@ impl Volume {
                     let _ = control(&mounted_at, FITHAW, 0);
                     // Unmount lazily, because the node may still be exiting. The loop device is freed with
                     // its last user.
-                    if let Err(why) = tools::attempt("umount", [Path::new("-l"), &mounted_at]) {
+                    if let Err(why) = tools::try_run("umount", [Path::new("-l"), &mounted_at]) {
                         eprintln!("{why}");
                     }
                 }
@@ -111,7 +111,7 @@ impl Volume {
     pub async fn unmount(&self) {
         let until = Instant::now() + UNMOUNT_WITHIN;
         loop {
-            match tools::attempt("umount", [&self.mounted_at]) {
+            match tools::try_run("umount", [&self.mounted_at]) {
                 Ok(_) => return,
                 Err(why) if Instant::now() > until => panic!("{why}"),
                 Err(_) => tokio::time::sleep(crate::harness::POLL).await,
@@ -171,13 +171,13 @@ impl Volume {
             .arg(&self.image)
             .output()
             .expect("e2fsck was looked for before");
-        let said = String::from_utf8_lossy(&checked.stdout).into_owned();
+        let output = String::from_utf8_lossy(&checked.stdout).into_owned();
         assert!(
             checked.status.code().is_some_and(|code| code <= FSCK_CORRECTED),
-            "the copied file system cannot be repaired: {said}"
+            "the copied file system cannot be repaired: {output}"
         );
         self.mount();
-        said
+        output
     }
 
     /// Fills the volume completely with a filler file, and returns that file's size.
@@ -225,9 +225,9 @@ impl Volume {
 
     /// Returns the bytes available to an unprivileged user.
     pub fn available(&self) -> u64 {
-        let shown =
+        let output =
             tools::run("df", [Path::new("--output=avail"), Path::new("-B1"), self.mounted_at.as_path()]);
-        shown.lines().nth(1).and_then(|line| line.trim().parse().ok()).expect("df prints a number")
+        output.lines().nth(1).and_then(|line| line.trim().parse().ok()).expect("df prints a number")
     }
 }
 

@@ -86,7 +86,7 @@ async fn cut_off(bench: &mut Bench) {
     for _ in 0..KILLS {
         let node = bench.cluster().follower().await;
         let fault = bench.fault(format!("node {node} is killed while it backs up"));
-        let mut asked = tokio::process::Command::from(bare(&sibling("oknoctl")))
+        let mut child = tokio::process::Command::from(bare(&sibling("oknoctl")))
             .arg("--config")
             .arg(&bench.cluster().file.context)
             .args(["--node", &node.to_string(), "backup", "now"])
@@ -98,19 +98,19 @@ async fn cut_off(bench: &mut Bench) {
             .expect("oknoctl can be started");
         let checkpoint = bench.cluster().entry(node).data.join("checkpoint");
         eventually("a backup on its way", BACKUP_WITHIN, async || {
-            let ended = asked.try_wait().ok().flatten();
+            let ended = child.try_wait().ok().flatten();
             if checkpoint.exists() || ended.is_some() { Ok(()) } else { Err("there is no copy yet") }
         })
         .await;
         let pause = bench.rng.gen_range(0..400);
         tokio::time::sleep(Duration::from_millis(pause)).await;
-        let met = asked.try_wait().is_ok_and(|ended| ended.is_none());
+        let met = child.try_wait().is_ok_and(|ended| ended.is_none());
         bench.cluster().kill(node);
         bench.injected("killed-backups", u64::from(met));
         let whole = oknoctl(bench.cluster(), &verify).await;
         bench.check(Invariant::Restorable, whole.is_ok(), format!("the backup before: {whole:?}"));
         bench.cluster().start_node(node);
-        bench.over(fault);
+        bench.fault_ended(fault);
         bench.recovered(fault, NEXT_WRITE_WITHIN).await;
         bench.redundant(fault, REDUNDANT_WITHIN).await;
     }
@@ -121,13 +121,13 @@ async fn cut_off(bench: &mut Bench) {
     std::fs::create_dir(&target).expect("an empty mount point");
     bench.injected("targets-removed", 1);
     let refused = oknoctl(bench.cluster(), &["backup", "now"]).await;
-    let said = refused.as_ref().is_err_and(|text| text.contains("not a backup target"));
-    bench.check(Invariant::Restorable, said, format!("without its target: {refused:?}"));
+    let explained = refused.as_ref().is_err_and(|text| text.contains("not a backup target"));
+    bench.check(Invariant::Restorable, explained, format!("without its target: {refused:?}"));
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
     // This fails if anything was written under the empty mount point.
     std::fs::remove_dir(&target).expect("nothing was written under the empty mount point");
     std::fs::rename(&aside, &target).expect("both stand in one folder");
-    bench.over(fault);
+    bench.fault_ended(fault);
     let whole = oknoctl(bench.cluster(), &verify).await;
     bench.check(Invariant::Restorable, whole.is_ok(), format!("the target is back: {whole:?}"));
     let last = take(bench).await;
@@ -183,7 +183,7 @@ async fn damaged(bench: &mut Bench) {
     let id = uuid::Uuid::new_v4().to_string();
     let fault = bench.fault("files of the backup rot, one after the other");
     // Skip large files, such as the binaries in the backup. The smaller ones cover every kind of file.
-    let mut wrong = Vec::new();
+    let mut accepted = Vec::new();
     for path in files(&target) {
         let size = usize::try_from(path.metadata().expect("the drill's own files").len()).expect("it fits");
         if size == 0 || size > 8 * 1024 * 1024 {
@@ -196,16 +196,20 @@ async fn damaged(bench: &mut Bench) {
         let is_node = into.join("identity").exists();
         flip(&path, at);
         if refused.is_ok() || is_node {
-            wrong.push(format!("{} byte {at}: {refused:?}", path.display()));
+            accepted.push(format!("{} byte {at}: {refused:?}", path.display()));
         }
     }
-    bench.over(fault);
-    bench.check(Invariant::Restorable, wrong.is_empty(), format!("restored although damaged: {wrong:?}"));
+    bench.fault_ended(fault);
+    bench.check(
+        Invariant::Restorable,
+        accepted.is_empty(),
+        format!("restored although damaged: {accepted:?}"),
+    );
     let leader = bench.cluster().leader().await;
     let live = bench.cluster().entry(leader).data.clone();
     let refused = restore(bench.cluster(), &target, leader, &live, &id).await;
-    let said = refused.as_ref().is_err_and(|text| text.contains("is not empty"));
-    bench.check(Invariant::Restorable, said, format!("into a live directory: {refused:?}"));
+    let explained = refused.as_ref().is_err_and(|text| text.contains("is not empty"));
+    bench.check(Invariant::Restorable, explained, format!("into a live directory: {refused:?}"));
     let restored = restore(bench.cluster(), &target, 1, &into, &id).await;
     bench.check(Invariant::Restorable, restored.is_ok(), format!("undamaged: {restored:?}"));
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
@@ -226,8 +230,8 @@ async fn meets_old(bench: &mut Bench) {
     std::fs::rename(&data, &aside).expect("both stand in one file system");
     restore(bench.cluster(), &target, node, &data, &id).await.expect("an undamaged backup restores");
     bench.injected("restored-nodes", 1);
-    let (status, said) = bench.cluster().start_refused(node, BACKUP_WITHIN);
-    let refused = !status.success() && said.contains("belongs to cluster");
+    let (status, explained) = bench.cluster().start_refused(node, BACKUP_WITHIN);
+    let refused = !status.success() && explained.contains("belongs to cluster");
     bench.check(Invariant::StopsWhenWrong, refused, format!("with the old settings: {status}"));
 
     let old = bench.cluster().file.cluster_id.to_string();
@@ -252,7 +256,7 @@ async fn meets_old(bench: &mut Bench) {
     std::fs::remove_dir_all(&data).expect("the drill's own files");
     std::fs::rename(&aside, &data).expect("both stand in one file system");
     bench.cluster().start_node(node);
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }

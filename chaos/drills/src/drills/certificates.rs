@@ -14,7 +14,7 @@ use okno_client::v1 as proto;
 use std::time::{Duration, Instant, SystemTime};
 
 /// The time within which a node must reload a changed file. Files are both watched and polled.
-const TAKEN_OVER_WITHIN: Duration = Duration::from_secs(30);
+const RELOADED_WITHIN: Duration = Duration::from_secs(30);
 const OFFICER_URI: &str = "okno://dev/operator/lipova";
 const HOUR: Duration = Duration::from_secs(3_600);
 
@@ -30,7 +30,7 @@ pub const BAD_CERTIFICATES: Drill = Drill {
 };
 
 /// Returns the nodes that let this certificate read or write.
-async fn let_in(bench: &mut Bench, pair: &Pair) -> Vec<u64> {
+async fn admitting_nodes(bench: &mut Bench, pair: &Pair) -> Vec<u64> {
     let mut open = Vec::new();
     for node in bench.cluster().running() {
         let cluster = bench.cluster();
@@ -77,11 +77,11 @@ async fn bad_certificates(bench: &mut Bench) {
         ("of a server", clients.issue(&folder, "server", &Leaf::server(OFFICER_URI, 8))),
     ];
     for (what, pair) in &bad {
-        let open = let_in(bench, pair).await;
+        let open = admitting_nodes(bench, pair).await;
         bench.injected("bad-certificate", 1);
         bench.check(Invariant::Refused, open.is_empty(), format!("a certificate {what}: let in by {open:?}"));
     }
-    bench.over(fault);
+    bench.fault_ended(fault);
 
     let list = bench.cluster().file.authorities["clients"].revocation_list.clone();
     let stolen = clients.issue(&folder, "stolen", &Leaf::client(OFFICER_URI, 4_711));
@@ -90,15 +90,15 @@ async fn bad_certificates(bench: &mut Bench) {
     let fault = bench.fault("a certificate in use is revoked");
     clients.revoke(&list, &[4_711], tomorrow());
     bench.injected("revocation", 1);
-    eventually("the revoked certificate is shut out", TAKEN_OVER_WITHIN, async || {
-        let open = let_in(bench, &stolen).await;
+    eventually("the revoked certificate is shut out", RELOADED_WITHIN, async || {
+        let open = admitting_nodes(bench, &stolen).await;
         let old = thief.once(desk::document(&case, "after")).await;
         if open.is_empty() && old.is_err() { Ok(()) } else { Err(format!("let in by {open:?}; {old:?}")) }
     })
     .await;
-    bench.over(fault);
+    bench.fault_ended(fault);
     let took = fault.began.elapsed();
-    bench.figure("revoked_after_ms", took.as_secs_f64() * 1e3);
+    bench.measure("revoked_after_ms", took.as_secs_f64() * 1e3);
     bench.check(Invariant::Refused, true, "a revoked certificate was shut out of new and open connections");
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
@@ -126,13 +126,13 @@ async fn certificates_rotated(bench: &mut Bench) {
     let good = std::fs::read(&first.server.certificate).expect("the certificate is there");
     let fault = bench.fault("a damaged certificate file");
     std::fs::write(&first.server.certificate, &good[..good.len() / 2]).expect("the file can be written");
-    eventually("the node says that the old one stays in force", TAKEN_OVER_WITHIN, async || {
+    eventually("the node says that the old one stays in force", RELOADED_WITHIN, async || {
         let log = bench.cluster().log(nodes[0]);
         if log.contains("the old ones stay in force") { Ok(()) } else { Err("nothing said") }
     })
     .await;
     bench.injected("damaged-certificate", 1);
-    bench.over(fault);
+    bench.fault_ended(fault);
 
     let fault = bench.fault("all certificates are renewed");
     for node in &nodes {
@@ -152,7 +152,7 @@ async fn certificates_rotated(bench: &mut Bench) {
     for node in &nodes {
         let entry = bench.cluster().entry(*node).clone();
         let expected = std::fs::read_to_string(&entry.server.certificate).expect("the certificate is there");
-        eventually("the new certificate is presented", TAKEN_OVER_WITHIN, async || {
+        eventually("the new certificate is presented", RELOADED_WITHIN, async || {
             let cluster = bench.cluster();
             let caller = cluster.identity("admin", "dev");
             let presented = pki::presented(&cluster.file, caller, entry.clients).await?;
@@ -160,9 +160,9 @@ async fn certificates_rotated(bench: &mut Bench) {
         })
         .await;
     }
-    bench.over(fault);
+    bench.fault_ended(fault);
     let took = fault.began.elapsed();
-    bench.figure("taken_over_after_ms", took.as_secs_f64() * 1e3);
+    bench.measure("taken_over_after_ms", took.as_secs_f64() * 1e3);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 
@@ -171,7 +171,7 @@ async fn certificates_rotated(bench: &mut Bench) {
     bench.cluster().kill(leader);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.cluster().start_node(leader);
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
@@ -202,24 +202,24 @@ async fn stale_list(bench: &mut Bench) {
     let current = std::fs::read(&list).expect("the list is there");
     let fault = bench.fault("half a revocation list");
     std::fs::write(&list, &current[..current.len() / 2]).expect("the list can be written");
-    eventually("every node says that the old one stays in force", TAKEN_OVER_WITHIN, async || {
-        let told = |node: &u64| bench.cluster().log(*node).contains("the old ones stay in force");
-        if nodes.clone().iter().all(told) { Ok(()) } else { Err("not all") }
+    eventually("every node says that the old one stays in force", RELOADED_WITHIN, async || {
+        let logged = |node: &u64| bench.cluster().log(*node).contains("the old ones stay in force");
+        if nodes.clone().iter().all(logged) { Ok(()) } else { Err("not all") }
     })
     .await;
     bench.injected("damaged-list", 1);
-    let open = let_in(bench, &good).await;
+    let open = admitting_nodes(bench, &good).await;
     bench.check(
         Invariant::Progress,
         open == nodes,
         format!("with half a list good callers are let in by {open:?}"),
     );
-    bench.over(fault);
+    bench.fault_ended(fault);
 
     let fault = bench.fault("a list that becomes stale");
     clients.revoke(&list, &[], SystemTime::now() + CURRENT_FOR);
-    eventually("nobody new is let in", TAKEN_OVER_WITHIN, async || {
-        let open = let_in(bench, &good).await;
+    eventually("nobody new is let in", RELOADED_WITHIN, async || {
+        let open = admitting_nodes(bench, &good).await;
         if open.is_empty() { Ok(()) } else { Err(open) }
     })
     .await;
@@ -228,17 +228,17 @@ async fn stale_list(bench: &mut Bench) {
     let connected = bench.acknowledged();
     tokio::time::sleep(Duration::from_secs(1)).await;
     let written = bench.acknowledged() - connected;
-    bench.figure("writes_of_the_connected_in_a_second", written as f64);
+    bench.measure("writes_of_the_connected_in_a_second", written as f64);
 
     clients.revoke(&list, &[], tomorrow());
     let healed = Instant::now();
-    eventually("good callers are let in again", TAKEN_OVER_WITHIN, async || {
-        let open = let_in(bench, &good).await;
+    eventually("good callers are let in again", RELOADED_WITHIN, async || {
+        let open = admitting_nodes(bench, &good).await;
         if open == nodes { Ok(()) } else { Err(open) }
     })
     .await;
-    bench.over(fault);
-    bench.figure("let_in_again_after_ms", healed.elapsed().as_secs_f64() * 1e3);
+    bench.fault_ended(fault);
+    bench.measure("let_in_again_after_ms", healed.elapsed().as_secs_f64() * 1e3);
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }

@@ -64,8 +64,8 @@ async fn workstation_lost(bench: &mut Bench) {
     .await;
     let full = connections(bench).await;
     let fault = bench.fault(format!("{} clients are killed, {} stand still", WATCHERS / 2, WATCHERS / 2));
-    let standing = watchers.split_off(WATCHERS / 2);
-    for watcher in &standing {
+    let paused = watchers.split_off(WATCHERS / 2);
+    for watcher in &paused {
         watcher.signal(libc::SIGSTOP);
         bench.injected("client-paused", 1);
     }
@@ -82,8 +82,8 @@ async fn workstation_lost(bench: &mut Bench) {
     })
     .await;
     tokio::time::sleep(MEANWHILE).await;
-    drop(standing);
-    bench.over(fault);
+    drop(paused);
+    bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
@@ -94,12 +94,12 @@ async fn connections(bench: &mut Bench) -> f64 {
     for node in bench.cluster().ids() {
         let address = bench.cluster().entry(node).health;
         let text = http::get(address, "/metrics").await.expect("a node tells its figures");
-        let figure = text
+        let metric = text
             .lines()
             .find(|line| line.starts_with("okno_clients_connections "))
             .and_then(|line| line.rsplit_once(' '))
             .and_then(|(_, value)| value.parse::<f64>().ok());
-        all += figure.expect("connections are among the figures");
+        all += metric.expect("connections are among the figures");
     }
     all
 }
@@ -137,26 +137,26 @@ async fn replayed_ids(bench: &mut Bench) {
     let index = |meta: &Option<proto::WriteMeta>| meta.as_ref().map_or(0, |meta| meta.applied_index);
     let replay =
         Replay { open, case: opened.case_id, add, number: added.document_number, index: index(&added.meta) };
-    again(bench, &replay, "at once").await;
+    replay_requests(bench, &replay, "at once").await;
 
     let leader = bench.cluster().leader().await;
     let fault = bench.fault(format!("node {leader}, the leader, is killed"));
     bench.cluster().kill(leader);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
-    again(bench, &replay, "after the leader was lost").await;
+    replay_requests(bench, &replay, "after the leader was lost").await;
     bench.cluster().start_node(leader);
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.cluster().wait_ready().await;
 
     let fault = bench.fault("all nodes are killed and started");
     bench.cluster().kill_all();
     bench.cluster().start_all();
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.recovered(fault, REDUNDANT_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.cluster().wait_ready().await;
-    again(bench, &replay, "after a restart of all").await;
+    replay_requests(bench, &replay, "after a restart of all").await;
 
     // The same request id from a different principal is a different request.
     let mut theirs = desk::open(people::BUSY_OFFICE, 900_000);
@@ -172,7 +172,7 @@ async fn replayed_ids(bench: &mut Bench) {
     bench.check(Invariant::OnceARequest, apart, "somebody else's request of the same id is another one");
 }
 
-async fn again(bench: &mut Bench, replay: &Replay, when: &str) {
+async fn replay_requests(bench: &mut Bench, replay: &Replay, when: &str) {
     for node in bench.cluster().running() {
         let own = bench.cluster().desk_at(node, "operator", people::OFFICER);
         let opened = own.call(replay.open.clone()).await;

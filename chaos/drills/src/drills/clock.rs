@@ -59,7 +59,7 @@ async fn start(bench: &mut Bench) -> BTreeMap<u64, Clock> {
     let folder = Rc::new(Folder::new());
     let library = Library::build(folder.path());
     let clocks: BTreeMap<u64, Clock> = plan.ids().map(|node| (node, library.clock(node))).collect();
-    bench.keep(folder);
+    bench.retain(folder);
     for (node, clock) in &clocks {
         let launch = clock
             .environment()
@@ -94,14 +94,14 @@ async fn jump(bench: &mut Bench, clocks: &BTreeMap<u64, Clock>, node: u64, role:
     clock.set(offset_ms);
     let jumped = Instant::now();
     let next = bench.served_since(jumped, NEXT_WRITE_WITHIN).await;
-    bench.figure(&format!("next_write_at_{offset_ms}_ms"), next.as_secs_f64() * 1000.0);
+    bench.measure(&format!("next_write_at_{offset_ms}_ms"), next.as_secs_f64() * 1000.0);
     tokio::time::sleep(HOLD.saturating_sub(jumped.elapsed())).await;
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     replicated_time(bench, &format!("with a clock {offset_ms:+} ms off")).await;
     clock.set(0);
     bench.injected("wrong-times-read", clock.readings() - before);
     bench.injected("clock-jumps", 2);
-    bench.over(fault);
+    bench.fault_ended(fault);
     let back = Instant::now();
     bench.served_since(back, NEXT_WRITE_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
@@ -139,7 +139,7 @@ async fn clock_strobe(bench: &mut Bench) {
         clock.set(0);
         bench.injected("clock-strobes", strobes);
         bench.injected("wrong-times-read", clock.readings() - before);
-        bench.over(fault);
+        bench.fault_ended(fault);
         let back = Instant::now();
         bench.served_since(back, NEXT_WRITE_WITHIN).await;
         bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
@@ -164,6 +164,6 @@ async fn monotonic(bench: &mut Bench) {
         let offset = clock::monotonic_offset(process);
         assert_eq!(offset, i64::try_from(ahead_s).ok(), "node {node} has this machine's monotonic clock");
         bench.injected("monotonic-clocks-moved", 1);
-        bench.over(fault);
+        bench.fault_ended(fault);
     }
 }

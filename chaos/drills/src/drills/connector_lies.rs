@@ -3,12 +3,12 @@
 
 use crate::bench::Bench;
 use crate::drill::Drill;
-use crate::drills::connectors::{figures, install, plan};
+use crate::drills::connectors::{channel_stats, install, plan};
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
-use crate::harness::channel::{self, Policy, Raw, acknowledge, complete, settle};
+use crate::harness::channel::{self, Policy, RawConnector, acknowledge, complete, settle};
 use crate::harness::desk::Desk;
 use crate::harness::station;
-use crate::load::exchange::Askers;
+use crate::load::exchange::Requesters;
 use futures::StreamExt;
 use okno_checks::invariants::Invariant;
 use okno_client::{Class, v1 as proto};
@@ -26,7 +26,7 @@ pub const CONNECTOR_LYING: Drill = Drill {
     run: |bench| Box::pin(connector_lying(bench)),
 };
 
-const ASKERS: usize = 3;
+const REQUESTERS: usize = 3;
 const ANSWERS: usize = 6;
 /// The time within which a well-behaved connector's request must be answered. It is far below the one-minute
 /// lease, so that lease expiry cannot mask a stall.
@@ -45,36 +45,36 @@ async fn connector_lying(bench: &mut Bench) {
     install(bench.cluster(), &Policy { work_ms: 300_000, ..Policy::default() }).await;
     let certificate = channel::certificate(bench.cluster(), "egrn-1");
     let liar = bench.cluster().desk_with(&certificate);
-    let mut askers = Askers::new(bench.cluster());
+    let mut requesters = Requesters::new(bench.cluster());
     let mut two = Vec::new();
     for _ in 0..2 {
-        askers.ask(channel::answer_to).await;
+        requesters.send_request(channel::answer_to).await;
         let delivery = channel::pulled(&liar).await;
         liar.call(acknowledge(&delivery)).await.expect("a receipt is taken");
         two.push(delivery);
     }
-    askers.work(ASKERS);
+    requesters.work(REQUESTERS);
     let nodes = bench.cluster().ids();
     let honest = channel::certificate(bench.cluster(), "egrn-2");
     let honest = station::connector(bench.cluster(), &honest, Duration::from_millis(50), &nodes);
     let honest = station::start_connector(&honest);
     let (own, other) = (two[0].clone(), two[1].clone());
-    let usual = askers.progress(ANSWERS, 2 * ANSWERED_WITHIN).await;
+    let usual = requesters.progress(ANSWERS, 2 * ANSWERED_WITHIN).await;
 
     let fault = bench.fault("a connector lies");
-    lies(bench, &liar, &own, &other).await;
-    let huge = channel::say_too_much(bench.cluster(), &certificate, &own, HUNDRED_MEGABYTES).await;
+    send_invalid_verdicts(bench, &liar, &own, &other).await;
+    let huge = channel::send_oversized(bench.cluster(), &certificate, &own, HUNDRED_MEGABYTES).await;
     bench.injected("huge-verdict", 1);
     let detail = format!("100 MB were answered with {:?} {}", huge.code(), channel::reason(&huge));
     let turned_away = channel::reason(&huge) == "MESSAGE_TOO_LARGE";
     bench.check(Invariant::MemoryBounded, turned_away, detail);
     loops(bench).await;
     floods(bench).await;
-    let slowed = askers.progress(ANSWERS, 2 * ANSWERED_WITHIN).await;
-    bench.over(fault);
-    bench.figure("answer_max_before_ms", usual.as_secs_f64() * 1e3);
-    bench.figure("answer_max_meanwhile_ms", slowed.as_secs_f64() * 1e3);
-    let (count, longest) = askers.answered_since(fault.began);
+    let slowed = requesters.progress(ANSWERS, 2 * ANSWERED_WITHIN).await;
+    bench.fault_ended(fault);
+    bench.measure("answer_max_before_ms", usual.as_secs_f64() * 1e3);
+    bench.measure("answer_max_meanwhile_ms", slowed.as_secs_f64() * 1e3);
+    let (count, longest) = requesters.answered_since(fault.began);
     let detail = format!("{count} honest requests meanwhile, {} ms at most", longest.as_millis());
     bench.check(Invariant::NeighboursUnharmed, longest <= ANSWERED_WITHIN, detail);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
@@ -95,8 +95,8 @@ async fn connector_lying(bench: &mut Bench) {
     let last = complete(&other, &channel::answer_to(&other.body));
     liar.call(settle(vec![last])).await.expect("its own verdict counts");
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
-    let findings = askers.close(bench.cluster()).await;
-    findings.enter(bench);
+    let findings = requesters.close(bench.cluster()).await;
+    findings.record(bench);
     drop(honest);
 }
 
@@ -112,7 +112,12 @@ async fn refused(bench: &mut Bench, desk: &Desk, verdict: proto::Verdict, reason
     bench.check(Invariant::TokenNewest, held, format!("{what}: {found}"));
 }
 
-async fn lies(bench: &mut Bench, liar: &Desk, own: &proto::Delivery, other: &proto::Delivery) {
+async fn send_invalid_verdicts(
+    bench: &mut Bench,
+    liar: &Desk,
+    own: &proto::Delivery,
+    other: &proto::Delivery,
+) {
     for token in ["1.1.999999", "not a token", "", other.token.as_str()] {
         let lie = proto::Verdict { token: token.into(), ..complete(own, b"lie") };
         refused(bench, liar, lie, &["DELIVERY_LOST"], &format!("under token {token:?}")).await;
@@ -137,21 +142,21 @@ async fn lies(bench: &mut Bench, liar: &Desk, own: &proto::Delivery, other: &pro
 async fn loops(bench: &mut Bench) {
     let node = bench.cluster().follower().await;
     let looping = channel::connector_at(bench.cluster(), node, "egrn-1");
-    let mut told = None;
+    let mut refusal = None;
     let mut attaches = 0;
-    while told.is_none() && attaches < ATTACHES {
+    while refusal.is_none() && attaches < ATTACHES {
         attaches += 1;
-        match Raw::try_attach(&looping, &format!("loop-{attaches}"), 0).await {
+        match RawConnector::try_attach(&looping, &format!("loop-{attaches}"), 0).await {
             Ok(stream) => drop(stream),
-            Err(error) => told = Some(error.reason().to_owned()),
+            Err(error) => refusal = Some(error.reason().to_owned()),
         }
     }
     bench.injected("attached-in-a-loop", attaches as u64);
-    let held = told.as_deref() == Some("CONNECTOR_LOOPS");
+    let held = refusal.as_deref() == Some("CONNECTOR_LOOPS");
     bench.check(
         Invariant::NeighboursUnharmed,
         held,
-        format!("after {attaches} streams it was told {told:?}"),
+        format!("after {attaches} streams it was told {refusal:?}"),
     );
 }
 
@@ -180,7 +185,7 @@ async fn floods(bench: &mut Bench) {
         *counts.entry(reason).or_default() += 1;
     }
     bench.injected("flood-turned-away", counts.get("CONNECTOR_FLOODS").copied().unwrap_or(0));
-    bench.figure("flood_ms", began.elapsed().as_secs_f64() * 1e3);
+    bench.measure("flood_ms", began.elapsed().as_secs_f64() * 1e3);
     let known = counts.keys().all(|reason| ["", "CONNECTOR_FLOODS", "MESSAGE_UNKNOWN"].contains(reason));
     bench.check(Invariant::NeighboursUnharmed, known, format!("{CALLS} calls were answered so: {counts:?}"));
 }
@@ -208,10 +213,10 @@ async fn old_token(bench: &mut Bench) {
     install(bench.cluster(), &Policy { work_ms, ..Policy::default() }).await;
     let first = channel::connector(bench.cluster(), "egrn-1");
     let second = channel::connector(bench.cluster(), "egrn-2");
-    let askers = Askers::new(bench.cluster());
+    let requesters = Requesters::new(bench.cluster());
     let newest = |body: &[u8]| [b"newest: ", body].concat();
     for round in 1..=ROUNDS {
-        askers.ask(newest).await;
+        requesters.send_request(newest).await;
         let old = channel::pulled(&first).await;
         let heard = first.call(acknowledge(&old)).await.expect("a receipt is taken");
         assert!(heard.refused.is_empty(), "{heard:?}");
@@ -224,14 +229,14 @@ async fn old_token(bench: &mut Bench) {
             new.message_id == old.message_id && new.token != old.token && new.delivery == old.delivery + 1;
         bench.check(Invariant::TokenNewest, same, detail);
         second.call(acknowledge(&new)).await.expect("a receipt is taken");
-        everything(bench, &first, &old, "after the hand-over").await;
+        try_old_token(bench, &first, &old, "after the hand-over").await;
 
         // The next leader must reject the old token too. It restarts the work deadline, so the second
         // connector is still in time.
         let leader = bench.cluster().leader().await;
         let lost = bench.fault(format!("node {leader}, the leader, is killed"));
         bench.cluster().kill(leader);
-        everything(bench, &first, &old, "under the next leader").await;
+        try_old_token(bench, &first, &old, "under the next leader").await;
         let done = second.call(settle(vec![complete(&new, &newest(&new.body))])).await;
         let (mut reason, mut settled) = (String::new(), done.is_ok());
         if let Err(error) = &done {
@@ -261,20 +266,20 @@ async fn old_token(bench: &mut Bench) {
         }
         bench.recovered(lost, NEXT_WRITE_WITHIN).await;
         bench.cluster().start_node(leader);
-        bench.over(lost);
-        bench.over(fault);
+        bench.fault_ended(lost);
+        bench.fault_ended(fault);
         bench.redundant(lost, REDUNDANT_WITHIN).await;
         bench.cluster().wait_ready().await;
     }
-    let figures = figures(bench).await;
-    bench.figure("deliveries", figures.handed_total as f64);
+    let stats = channel_stats(bench).await;
+    bench.measure("deliveries", stats.handed_total as f64);
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
-    let findings = askers.close(bench.cluster()).await;
-    findings.enter(bench);
+    let findings = requesters.close(bench.cluster()).await;
+    findings.record(bench);
 }
 
 /// Submits every kind of verdict, and an acknowledgement, with an old token, and checks that all are refused.
-async fn everything(bench: &mut Bench, first: &Desk, old: &proto::Delivery, when: &str) {
+async fn try_old_token(bench: &mut Bench, first: &Desk, old: &proto::Delivery, when: &str) {
     use proto::verdict::Said;
     let other = proto::OtherRequest { channel: "other".into(), kind: "k".into(), ..Default::default() };
     let all = [

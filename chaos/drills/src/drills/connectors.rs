@@ -9,9 +9,9 @@ use crate::harness::cluster::Cluster;
 use crate::harness::desk::meta;
 use crate::harness::plan::Plan;
 use crate::harness::process::{child_of, signal_child};
-use crate::harness::station::{self, Player};
+use crate::harness::station::{self, HelperProcess};
 use crate::harness::{eventually, queue};
-use crate::load::exchange::Askers;
+use crate::load::exchange::Requesters;
 use crate::load::hall::{Hall, OFFICE, name};
 use okno_checks::invariants::Invariant;
 use okno_client::v1 as proto;
@@ -26,14 +26,14 @@ pub fn plan() -> Plan {
 
 /// Installs the test channel, after waiting for the cluster to reach its feature level.
 pub async fn install(cluster: &Cluster, policy: &Policy) {
-    queue::levelled(cluster).await;
+    queue::wait_level(cluster).await;
     let installed = cluster.admin().call(channel::install(&channel::module(policy))).await;
     installed.expect("the module is installed");
 }
 
 /// Returns the test channel's statistics.
-pub async fn figures(bench: &mut Bench) -> proto::ChannelFigures {
-    channel::figures(&bench.cluster().admin()).await.expect("the channel is there")
+pub async fn channel_stats(bench: &mut Bench) -> proto::ChannelFigures {
+    channel::stats(&bench.cluster().admin()).await.expect("the channel is there")
 }
 
 /// Waits until exactly `count` connectors are attached.
@@ -49,7 +49,7 @@ pub async fn attached(cluster: &Cluster, count: usize) {
 
 /// The work deadline, after which a silent connector's deliveries are dispatched again.
 const WORK: Duration = Duration::from_secs(3);
-const ASKERS: usize = 4;
+const REQUESTERS: usize = 4;
 const ANSWERS: usize = 6;
 /// The timeout for attaching. A connector backs off for up to 10 s after a refusal.
 const ATTACHED_WITHIN: Duration = Duration::from_secs(40);
@@ -89,9 +89,9 @@ async fn connector_killed(bench: &mut Bench) {
     install(bench.cluster(), &policy()).await;
     let mut player = station::start_connector(&other);
     attached(bench.cluster(), 2).await;
-    let mut askers = Askers::new(bench.cluster());
-    askers.work(ASKERS);
-    askers.progress(ANSWERS, ANSWERS_WITHIN).await;
+    let mut requesters = Requesters::new(bench.cluster());
+    requesters.work(REQUESTERS);
+    requesters.progress(ANSWERS, ANSWERS_WITHIN).await;
 
     let parent = bench.cluster().pid(host).expect("it runs");
     for round in 0..2 * KILLS {
@@ -113,16 +113,16 @@ async fn connector_killed(bench: &mut Bench) {
             player = station::start_connector(&other);
         }
         bench.injected("connector-killed", 1);
-        askers.progress(ANSWERS, ANSWERS_WITHIN).await;
-        bench.over(fault);
+        requesters.progress(ANSWERS, ANSWERS_WITHIN).await;
+        bench.fault_ended(fault);
         bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     }
     attached(bench.cluster(), 2).await;
-    let figures = figures(bench).await;
+    let figures = channel_stats(bench).await;
     bench.injected("delivery-lost-with-its-connector", figures.failed_total + figures.unheard_total);
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
-    let findings = askers.close(bench.cluster()).await;
-    findings.enter(bench);
+    let findings = requesters.close(bench.cluster()).await;
+    findings.record(bench);
 }
 
 /// Returns this program's name as it appears in the process table.
@@ -158,13 +158,14 @@ async fn connector_paused(bench: &mut Bench) {
     let slow = channel::certificate(bench.cluster(), "egrn-2");
     let slow = station::start_connector(&station::connector(bench.cluster(), &slow, 2 * WORK, &nodes));
     attached(bench.cluster(), 2).await;
-    let mut askers = Askers::new(bench.cluster());
-    askers.work(ASKERS);
+    let mut requesters = Requesters::new(bench.cluster());
+    requesters.work(REQUESTERS);
     for _ in 0..PAUSES {
         let (held, fault) = hold_and_pause(bench, &quick).await;
         bench.injected("connector-paused", 1);
         let taken = eventually("what it had is handed to the other", ANSWERS_WITHIN, async || {
-            let again: BTreeSet<String> = slow.said("got ").iter().filter_map(|line| second(line)).collect();
+            let again: BTreeSet<String> =
+                slow.lines_with("got ").iter().filter_map(|line| redelivered_id(line)).collect();
             let taken = held.iter().filter(|id| again.contains(*id)).count();
             if taken > 0 {
                 Ok(taken)
@@ -174,35 +175,38 @@ async fn connector_paused(bench: &mut Bench) {
         })
         .await;
         bench.injected("handed-to-another", taken as u64);
-        bench.figure("handed_to_another_ms", fault.began.elapsed().as_secs_f64() * 1e3);
+        bench.measure("handed_to_another_ms", fault.began.elapsed().as_secs_f64() * 1e3);
         quick.resume();
-        bench.over(fault);
+        bench.fault_ended(fault);
         bench.recovered(fault, NEXT_WRITE_WITHIN).await;
         eventually("it learns that its word does not count", ANSWERS_WITHIN, async || {
-            let told = held.iter().any(|id| {
-                quick.has_said(&["a verdict does not count", id, "DELIVERY_LOST"])
-                    || quick.has_said(&["a delivery counts no longer", id])
+            let notified = held.iter().any(|id| {
+                quick.has_line(&["a verdict does not count", id, "DELIVERY_LOST"])
+                    || quick.has_line(&["a delivery counts no longer", id])
             });
-            if told { Ok(()) } else { Err("it was told nothing") }
+            if notified { Ok(()) } else { Err("it was told nothing") }
         })
         .await;
-        askers.progress(ANSWERS, ANSWERS_WITHIN).await;
+        requesters.progress(ANSWERS, ANSWERS_WITHIN).await;
     }
-    let late = quick.has_said(&["a verdict does not count", "DELIVERY_LOST"]);
+    let late = quick.has_line(&["a verdict does not count", "DELIVERY_LOST"]);
     bench.check(Invariant::TokenNewest, late, "a completion under an old token was refused as DELIVERY_LOST");
     attached(bench.cluster(), 2).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
-    let findings = askers.close(bench.cluster()).await;
-    findings.enter(bench);
+    let findings = requesters.close(bench.cluster()).await;
+    findings.record(bench);
     drop((quick, slow));
 }
 
 /// Pauses a connector while it is processing messages, and returns their ids.
-async fn hold_and_pause(bench: &mut Bench, quick: &Player) -> (BTreeSet<String>, crate::bench::Fault) {
+async fn hold_and_pause(bench: &mut Bench, quick: &HelperProcess) -> (BTreeSet<String>, crate::bench::Fault) {
     let working = || {
-        let got: BTreeSet<String> =
-            quick.said("got ").iter().filter_map(|line| Some(line.split_once(' ')?.0.to_owned())).collect();
-        let done: BTreeSet<String> = quick.said("done ").into_iter().collect();
+        let got: BTreeSet<String> = quick
+            .lines_with("got ")
+            .iter()
+            .filter_map(|line| Some(line.split_once(' ')?.0.to_owned()))
+            .collect();
+        let done: BTreeSet<String> = quick.lines_with("done ").into_iter().collect();
         got.difference(&done).cloned().collect::<BTreeSet<String>>()
     };
     eventually("it works on messages", ANSWERS_WITHIN, async || {
@@ -215,7 +219,7 @@ async fn hold_and_pause(bench: &mut Bench, quick: &Player) -> (BTreeSet<String>,
 }
 
 /// Returns the message id from a connector's output line if the line reports a redelivery.
-fn second(line: &str) -> Option<String> {
+fn redelivered_id(line: &str) -> Option<String> {
     let (id, delivery) = line.split_once(' ')?;
     (delivery.parse::<u32>().ok()? > 1).then(|| id.to_owned())
 }
@@ -243,10 +247,10 @@ async fn leader_lost_in_between(bench: &mut Bench) {
     let connector = channel::connector(bench.cluster(), "egrn-1");
     let hall = Hall::open(bench.cluster());
     // No other connector serves the channel, so the drill receives every request.
-    let askers = Askers::new(bench.cluster());
+    let requesters = Requesters::new(bench.cluster());
     for round in 1..=ROUNDS {
         for _ in 0..HELD {
-            askers.ask(channel::answer_to).await;
+            requesters.send_request(channel::answer_to).await;
         }
         let mut held = Vec::new();
         while held.len() < HELD as usize {
@@ -314,28 +318,28 @@ async fn leader_lost_in_between(bench: &mut Bench) {
         bench.check(Invariant::OnceARequest, same, format!("round {round}: the call repeated: {repeated:?}"));
         hall.clerk.finish(&called, WINDOW).await.expect("the visit ends");
         bench.cluster().start_node(leader);
-        bench.over(fault);
+        bench.fault_ended(fault);
         bench.redundant(fault, REDUNDANT_WITHIN).await;
         bench.cluster().wait_ready().await;
     }
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
-    let figures = figures(bench).await;
+    let figures = channel_stats(bench).await;
     let detail = format!("{} deliveries of {} messages", figures.handed_total, ROUNDS * HELD);
     bench.check(Invariant::AnsweredOnce, figures.handed_total == u64::from(ROUNDS * HELD), detail);
-    let findings = askers.close(bench.cluster()).await;
-    findings.enter(bench);
+    let findings = requesters.close(bench.cluster()).await;
+    findings.record(bench);
     let findings = hall.close(bench.cluster()).await;
     findings.enter(bench);
 }
 
 #[cfg(test)]
 mod tests {
-    use super::second;
+    use super::redelivered_id;
 
     #[test]
     fn a_delivery_after_the_first_is_told_apart() {
-        assert_eq!(second("case.1 2"), Some("case.1".to_owned()));
-        assert_eq!(second("case.1 1"), None);
-        assert_eq!(second("case.1"), None);
+        assert_eq!(redelivered_id("case.1 2"), Some("case.1".to_owned()));
+        assert_eq!(redelivered_id("case.1 1"), None);
+        assert_eq!(redelivered_id("case.1"), None);
     }
 }

@@ -5,9 +5,9 @@
 //! because the node did not take part meanwhile, and it catches up.
 
 use crate::bench::{Bench, Fault};
-use crate::disk::corrupt::{self, Copy, Kind};
+use crate::disk::corrupt::{self, Kind, SavedData};
 use crate::drill::Drill;
-use crate::fate::{Fate, Look};
+use crate::fate::{Fate, NodeObserver};
 use crate::harness::plan::Plan;
 use okno_checks::invariants::Invariant;
 use okno_client::v1 as proto;
@@ -76,16 +76,16 @@ pub const WAL_LOST: Drill = Drill {
 };
 
 /// A stopped follower, with a copy of its intact data.
-struct Patient {
+struct Victim {
     node: u64,
     data: PathBuf,
-    intact: Copy,
+    intact: SavedData,
     fault: Fault,
 }
 
 /// The required reaction of a damaged node.
 #[derive(Clone, Copy, PartialEq)]
-enum Must {
+enum Expect {
     /// The node must stop before it takes part in raft.
     EndAtStart,
     /// The node must stop at the latest when it reads the damaged data. Unread damage is harmless.
@@ -94,7 +94,7 @@ enum Must {
     ServeOrEnd,
 }
 
-async fn admit(bench: &mut Bench, plan: Plan, gently: bool) -> Patient {
+async fn stop_follower(bench: &mut Bench, plan: Plan, gently: bool) -> Victim {
     bench.start(plan).await;
     bench.progress(WRITES_BEFORE, NEXT_WRITE_WITHIN).await;
     let leader = bench.cluster().leader().await;
@@ -109,8 +109,8 @@ async fn admit(bench: &mut Bench, plan: Plan, gently: bool) -> Patient {
         bench.cluster().kill(node);
     }
     let data = bench.cluster().entry(node).data.clone();
-    let intact = Copy::take(&data, bench.scratch());
-    Patient { node, data, intact, fault }
+    let intact = SavedData::take(&data, bench.scratch());
+    Victim { node, data, intact, fault }
 }
 
 /// Damages the node's files, starts it, checks its reaction, and restores the intact files. If the node took
@@ -118,33 +118,33 @@ async fn admit(bench: &mut Bench, plan: Plan, gently: bool) -> Patient {
 /// or stays down.
 async fn damage(
     bench: &mut Bench,
-    patient: &Patient,
+    victim: &Victim,
     kind: &str,
-    must: Must,
+    must: Expect,
     how: impl FnOnce(&mut Bench, &Path) -> String,
 ) {
     bench.injected(kind, 0);
-    let node = patient.node;
-    let done = how(bench, &patient.data);
+    let node = victim.node;
+    let done = how(bench, &victim.data);
     bench.injected(kind, 1);
     bench.note(done.clone());
     // Write more, so that the node's log reveals whether it took part.
     bench.progress(WRITES_MEANWHILE, NEXT_WRITE_WITHIN).await;
-    let look = Look::begin(bench, node).await;
+    let observer = NodeObserver::begin(bench, node).await;
     bench.cluster().start_node(node);
-    let mut fate = look.fate(bench, DECIDES_WITHIN).await;
-    if must == Must::EndWhenRead && matches!(fate, Fate::Serves) {
+    let mut fate = observer.fate(bench, DECIDES_WITHIN).await;
+    if must == Expect::EndWhenRead && matches!(fate, Fate::Serves) {
         // A marker makes the node read all its rows for a digest.
         let marker = bench.cluster().admin().call(proto::PlaceMarkerRequest { meta: None }).await;
         marker.expect("two nodes are enough for a marker");
-        fate = look.fate_of_serving(bench, DECIDES_WITHIN).await;
+        fate = observer.fate_of_serving(bench, DECIDES_WITHIN).await;
     }
     let took_part =
         matches!(fate, Fate::Serves | Fate::Undecided { .. } | Fate::Quarantined { took_part: true, .. });
     let safe = match must {
-        Must::EndAtStart => fate.stopped() && !took_part,
-        Must::EndWhenRead => fate.stopped(),
-        Must::ServeOrEnd => fate.is_safe(),
+        Expect::EndAtStart => fate.stopped() && !took_part,
+        Expect::EndWhenRead => fate.stopped(),
+        Expect::ServeOrEnd => fate.is_safe(),
     };
     bench.note(format!("{kind}: node {node} {fate}"));
     bench.check(Invariant::StopsWhenWrong, safe, format!("{done}: node {node} {fate}"));
@@ -160,22 +160,22 @@ async fn damage(
         bench.absent(node, format!("{kind}: {fate}"));
         assert!(safe, "node {node} took part in spite of: {done}");
     } else {
-        patient.intact.put_back();
+        victim.intact.restore();
     }
 }
 
 /// Ends the fault and restarts the node on its intact files, unless it is running or marked absent.
-async fn discharge(bench: &mut Bench, patient: Patient) {
-    bench.over(patient.fault);
-    if bench.absent.contains_key(&patient.node) {
+async fn restore_follower(bench: &mut Bench, victim: Victim) {
+    bench.fault_ended(victim.fault);
+    if bench.absent.contains_key(&victim.node) {
         return;
     }
-    if !bench.cluster().running().contains(&patient.node) {
-        bench.note(format!("node {} starts on its intact files", patient.node));
-        bench.cluster().start_node(patient.node);
+    if !bench.cluster().running().contains(&victim.node) {
+        bench.note(format!("node {} starts on its intact files", victim.node));
+        bench.cluster().start_node(victim.node);
     }
     bench.progress(WRITES_MEANWHILE, NEXT_WRITE_WITHIN).await;
-    bench.redundant(patient.fault, REDUNDANT_WITHIN).await;
+    bench.redundant(victim.fault, REDUNDANT_WITHIN).await;
 }
 
 fn newest(data: &Path, kind: Kind) -> PathBuf {
@@ -187,20 +187,20 @@ fn name(path: &Path) -> String {
 }
 
 async fn wal_rot(bench: &mut Bench) {
-    let patient = admit(bench, Plan::default(), false).await;
-    damage(bench, &patient, "bit-flipped-in-the-middle-of-the-log", Must::EndAtStart, |bench, data| {
+    let victim = stop_follower(bench, Plan::default(), false).await;
+    damage(bench, &victim, "bit-flipped-in-the-middle-of-the-log", Expect::EndAtStart, |bench, data| {
         let (log, place) = (newest(data, Kind::WriteAheadLog), bench.rng.gen_range(0.3..0.6));
         let written = corrupt::written(&log);
         let offset = corrupt::flip_at(&log, (written as f64 * place) as u64, &mut bench.rng);
         format!("a bit flipped at {offset} of {written} bytes of {}", name(&log))
     })
     .await;
-    damage(bench, &patient, "bits-flipped-in-the-identity", Must::EndAtStart, |bench, data| {
+    damage(bench, &victim, "bits-flipped-in-the-identity", Expect::EndAtStart, |bench, data| {
         let offsets = corrupt::flip_every(&data.join(corrupt::IDENTITY), IDENTITY_STEP_BYTES, &mut bench.rng);
         format!("bits flipped at {offsets:?} of the identity")
     })
     .await;
-    damage(bench, &patient, "bit-flipped-at-the-end-of-the-log", Must::ServeOrEnd, |bench, data| {
+    damage(bench, &victim, "bit-flipped-at-the-end-of-the-log", Expect::ServeOrEnd, |bench, data| {
         let log = newest(data, Kind::WriteAheadLog);
         let written = corrupt::written(&log);
         let offset =
@@ -208,15 +208,15 @@ async fn wal_rot(bench: &mut Bench) {
         format!("a bit flipped at {offset} of {written} bytes of {}", name(&log))
     })
     .await;
-    discharge(bench, patient).await;
+    restore_follower(bench, victim).await;
 }
 
 /// The distance between flipped bits, far less than the size of either identity slot.
 const IDENTITY_STEP_BYTES: u64 = 64;
 
 async fn sst_rot(bench: &mut Bench) {
-    let patient = admit(bench, Plan::default(), true).await;
-    damage(bench, &patient, "bits-flipped-in-every-table", Must::EndAtStart, |bench, data| {
+    let victim = stop_follower(bench, Plan::default(), true).await;
+    damage(bench, &victim, "bits-flipped-in-every-table", Expect::EndAtStart, |bench, data| {
         let tables = corrupt::files(data, Kind::Table);
         assert!(!tables.is_empty(), "an orderly end writes tables");
         for table in &tables {
@@ -228,7 +228,7 @@ async fn sst_rot(bench: &mut Bench) {
         format!("a bit flipped in each of {} tables", tables.len())
     })
     .await;
-    damage(bench, &patient, "bit-flipped-in-rows-of-entities", Must::EndWhenRead, |bench, data| {
+    damage(bench, &victim, "bit-flipped-in-rows-of-entities", Expect::EndWhenRead, |bench, data| {
         let table =
             corrupt::tables_of(data, "entity").pop().expect("an orderly end writes the entities' table");
         // An SST file starts with its data blocks.
@@ -236,7 +236,7 @@ async fn sst_rot(bench: &mut Bench) {
         format!("a bit flipped at {offset} of {}, which holds entities", name(&table))
     })
     .await;
-    discharge(bench, patient).await;
+    restore_follower(bench, victim).await;
 }
 
 /// The delay from start to the first scrub: long enough to catch up, and short enough for a drill.
@@ -244,73 +244,73 @@ const SCRUBS_AFTER: &str = "2s";
 
 async fn scrub_finds(bench: &mut Bench) {
     let plan = Plan::default().setting("scrub", "first_after", SCRUBS_AFTER);
-    let patient = admit(bench, plan, true).await;
+    let victim = stop_follower(bench, plan, true).await;
     bench.injected("bit-flipped-in-rows-of-entities", 0);
     let table =
-        corrupt::tables_of(&patient.data, "entity").pop().expect("an orderly end writes the entities' table");
+        corrupt::tables_of(&victim.data, "entity").pop().expect("an orderly end writes the entities' table");
     let offset = corrupt::flip_at(&table, bench.rng.gen_range(100..4_000), &mut bench.rng);
     bench.injected("bit-flipped-in-rows-of-entities", 1);
     bench.note(format!("a bit flipped at {offset} of {}, which holds entities", name(&table)));
-    let node = patient.node;
-    let look = Look::begin(bench, node).await;
+    let node = victim.node;
+    let observer = NodeObserver::begin(bench, node).await;
     let began = Instant::now();
     bench.cluster().start_node(node);
-    let fate = look.fate_of_serving(bench, DECIDES_WITHIN).await;
-    bench.figure("found_after_ms", began.elapsed().as_secs_f64() * 1000.0);
+    let fate = observer.fate_of_serving(bench, DECIDES_WITHIN).await;
+    bench.measure("found_after_ms", began.elapsed().as_secs_f64() * 1000.0);
     bench.check(Invariant::StopsWhenWrong, fate.stopped(), format!("node {node} {fate}"));
     bench.note(format!("node {node} {fate}"));
     bench.progress(WRITES_MEANWHILE, NEXT_WRITE_WITHIN).await;
-    bench.over(patient.fault);
+    bench.fault_ended(victim.fault);
     bench.absent(node, format!("its rows are rotten: {fate}"));
 }
 
 async fn manifest_lost(bench: &mut Bench) {
-    let patient = admit(bench, Plan::default(), false).await;
-    damage(bench, &patient, "manifest-removed", Must::EndAtStart, |_, data| {
+    let victim = stop_follower(bench, Plan::default(), false).await;
+    damage(bench, &victim, "manifest-removed", Expect::EndAtStart, |_, data| {
         let file = newest(data, Kind::Manifest);
         corrupt::remove(&file);
         format!("{} removed", name(&file))
     })
     .await;
-    damage(bench, &patient, "manifest-cut", Must::EndAtStart, |_, data| {
+    damage(bench, &victim, "manifest-cut", Expect::EndAtStart, |_, data| {
         let file = newest(data, Kind::Manifest);
         corrupt::truncate(&file, corrupt::written(&file) / 2);
         format!("{} cut to half", name(&file))
     })
     .await;
-    damage(bench, &patient, "bit-flipped-in-the-manifest", Must::EndAtStart, |bench, data| {
+    damage(bench, &victim, "bit-flipped-in-the-manifest", Expect::EndAtStart, |bench, data| {
         let file = newest(data, Kind::Manifest);
         let offset = corrupt::flip_at(&file, corrupt::written(&file) / 3, &mut bench.rng);
         format!("a bit flipped at {offset} of {}", name(&file))
     })
     .await;
-    damage(bench, &patient, "current-removed", Must::EndAtStart, |_, data| {
+    damage(bench, &victim, "current-removed", Expect::EndAtStart, |_, data| {
         corrupt::remove(&newest(data, Kind::Current));
         "CURRENT removed".to_owned()
     })
     .await;
-    damage(bench, &patient, "current-wrong", Must::EndAtStart, |_, data| {
+    damage(bench, &victim, "current-wrong", Expect::EndAtStart, |_, data| {
         std::fs::write(newest(data, Kind::Current), "MANIFEST-999999\n").expect("a stopped node's file");
         "CURRENT names a file that is not there".to_owned()
     })
     .await;
-    discharge(bench, patient).await;
+    restore_follower(bench, victim).await;
 }
 
 async fn wal_lost(bench: &mut Bench) {
-    let patient = admit(bench, Plan::default(), false).await;
-    damage(bench, &patient, "log-cut", Must::EndAtStart, |_, data| {
+    let victim = stop_follower(bench, Plan::default(), false).await;
+    damage(bench, &victim, "log-cut", Expect::EndAtStart, |_, data| {
         let log = newest(data, Kind::WriteAheadLog);
         let written = corrupt::written(&log);
         corrupt::truncate(&log, written / 2);
         format!("{} cut to half of {written} bytes", name(&log))
     })
     .await;
-    damage(bench, &patient, "log-removed", Must::EndAtStart, |_, data| {
+    damage(bench, &victim, "log-removed", Expect::EndAtStart, |_, data| {
         let logs = corrupt::files(data, Kind::WriteAheadLog);
         logs.iter().for_each(|log| corrupt::remove(log));
         format!("{} log files removed", logs.len())
     })
     .await;
-    discharge(bench, patient).await;
+    restore_follower(bench, victim).await;
 }

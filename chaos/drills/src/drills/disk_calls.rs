@@ -2,7 +2,7 @@
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
-use crate::fate::{Fate, Look};
+use crate::fate::{Fate, NodeObserver};
 use crate::harness::plan::Plan;
 use crate::trace::{RAFT_THREAD, SYNCS, Tamper, Threads, Tracer};
 use okno_checks::invariants::Invariant;
@@ -82,10 +82,10 @@ async fn kill_at_fsync(bench: &mut Bench) {
         bench.injected("kills-at-a-sync", u64::from(killed));
         let gone = Instant::now();
         let next = bench.served_since(gone, NEXT_WRITE_WITHIN).await;
-        bench.figure(&format!("next_write_{round}_ms"), next.as_secs_f64() * 1000.0);
+        bench.measure(&format!("next_write_{round}_ms"), next.as_secs_f64() * 1000.0);
         bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
         bench.cluster().start_node(node);
-        bench.over(fault);
+        bench.fault_ended(fault);
         bench.redundant(fault, REDUNDANT_WITHIN).await;
     }
 }
@@ -94,12 +94,12 @@ async fn fsync_eio(bench: &mut Bench) {
     bench.start(Plan::default()).await;
     let node = bench.cluster().leader().await;
     let first = bench.rng.gen_range(2..50);
-    let look = Look::begin(bench, node).await;
+    let observer = NodeObserver::begin(bench, node).await;
     let fault = bench.fault(format!("sync number {first} of node {node}, the leader, fails with EIO"));
     let (process, record) = (process(bench, node), record(bench, "eio"));
     let tamper = Tamper::Eio { first, times: 1 };
     let tracer = Tracer::attach(process, Threads::Named(RAFT_THREAD), SYNCS, tamper, &record).await;
-    let fate = look.fate_of_serving(bench, HAPPENS_WITHIN).await;
+    let fate = observer.fate_of_serving(bench, HAPPENS_WITHIN).await;
     bench.injected("syncs-failed", tracer.detach());
     bench.note(format!("node {node} {fate}"));
     let ended = matches!(fate, Fate::Ended { .. }) && fate.stopped();
@@ -107,9 +107,9 @@ async fn fsync_eio(bench: &mut Bench) {
     assert!(ended, "node {node} {fate}");
     let gone = Instant::now();
     let next = bench.served_since(gone, NEXT_WRITE_WITHIN).await;
-    bench.figure("next_write_ms", next.as_secs_f64() * 1000.0);
+    bench.measure("next_write_ms", next.as_secs_f64() * 1000.0);
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.cluster().start_node(node);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
@@ -126,21 +126,21 @@ async fn read_eio(bench: &mut Bench) {
     bench.cluster().start_node(node);
     let restarted = bench.fault(format!("node {node} is started with its rows on the disk"));
     bench.redundant(restarted, REDUNDANT_WITHIN).await;
-    bench.over(restarted);
-    let look = Look::begin(bench, node).await;
+    bench.fault_ended(restarted);
+    let observer = NodeObserver::begin(bench, node).await;
     let fault = bench.fault(format!("reads of node {node}, a follower, fail with EIO"));
     let (process, record) = (process(bench, node), record(bench, "read"));
     let tamper = Tamper::Eio { first: 1, times: READS_FAIL };
     let tracer = Tracer::attach(process, Threads::All, "pread64", tamper, &record).await;
     let marker = bench.cluster().admin().call(proto::PlaceMarkerRequest { meta: None }).await;
     marker.expect("two nodes are enough for a marker");
-    let fate = look.fate_of_serving(bench, HAPPENS_WITHIN).await;
+    let fate = observer.fate_of_serving(bench, HAPPENS_WITHIN).await;
     bench.injected("reads-failed", tracer.detach());
     bench.note(format!("node {node} {fate}"));
     bench.check(Invariant::StopsWhenWrong, fate.stopped(), format!("with failing reads node {node} {fate}"));
     let gone = Instant::now();
     bench.served_since(gone, NEXT_WRITE_WITHIN).await;
-    bench.over(fault);
+    bench.fault_ended(fault);
     if let Fate::Ended { .. } = fate {
         bench.cluster().start_node(node);
         bench.redundant(fault, REDUNDANT_WITHIN).await;
@@ -164,9 +164,9 @@ async fn slow_disk(bench: &mut Bench) {
     bench.served_since(began, NEXT_WRITE_WITHIN).await;
     tokio::time::sleep(SLOW_FOR).await;
     let rate = (bench.acknowledged() - before) as f64 / began.elapsed().as_secs_f64();
-    bench.figure("writes_per_second_slow", rate);
+    bench.measure("writes_per_second_slow", rate);
     bench.injected("syncs-delayed-50-ms", tracer.detach());
-    bench.over(slow);
+    bench.fault_ended(slow);
 
     let node = bench.cluster().leader().await;
     let process = self::process(bench, node);
@@ -181,7 +181,7 @@ async fn slow_disk(bench: &mut Bench) {
     })
     .await;
     bench.note(format!("node {successor} leads"));
-    bench.figure("handed_over_after_ms", began.elapsed().as_secs_f64() * 1000.0);
+    bench.measure("handed_over_after_ms", began.elapsed().as_secs_f64() * 1000.0);
     let elsewhere = Instant::now();
     bench.served_since(elsewhere, NEXT_WRITE_WITHIN).await;
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
@@ -191,6 +191,6 @@ async fn slow_disk(bench: &mut Bench) {
     })
     .await;
     bench.injected("syncs-delayed-1500-ms", tracer.detach());
-    bench.over(slower);
+    bench.fault_ended(slower);
     bench.redundant(slower, REDUNDANT_WITHIN).await;
 }

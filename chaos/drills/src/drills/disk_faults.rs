@@ -4,7 +4,7 @@ use super::power;
 use crate::bench::Bench;
 use crate::disk::volume::Journal;
 use crate::drill::Drill;
-use crate::fate::Look;
+use crate::fate::NodeObserver;
 use crate::harness::http::get;
 use crate::harness::{desk, in_time, people};
 use okno_checks::invariants::Invariant;
@@ -40,9 +40,9 @@ async fn level(bench: &mut Bench, node: u64) -> Option<u64> {
     line.trim().parse().ok()
 }
 
-async fn reaches(bench: &mut Bench, node: u64, aim: u64) -> bool {
+async fn reaches(bench: &mut Bench, node: u64, target: u64) -> bool {
     let reached = in_time("the level", LEVEL_WITHIN, async || match level(bench, node).await {
-        Some(found) if found == aim => Ok(()),
+        Some(found) if found == target => Ok(()),
         found => Err(found),
     });
     reached.await.is_ok()
@@ -87,17 +87,17 @@ async fn disk_nearly_full(bench: &mut Bench) {
     let case = officer.open(1).await.expect("there is room");
     let fault = bench.fault(format!("the disk of node {node}, the leader, fills up"));
     let size = FULL_MEBIBYTES << 20;
-    for (aim, left) in LEFT {
+    for (target, left) in LEFT {
         bench.injected("levels", 0);
         disks.of(node).fill_to(size * left / 100);
-        let reached = reaches(bench, node, aim).await;
+        let reached = reaches(bench, node, target).await;
         bench.injected("levels", u64::from(reached));
-        bench.note(format!("node {node} has {left} % left: level {aim} reached: {reached}"));
-        assert!(reached, "node {node} does not say level {aim} with {left} % left");
-        if aim == 2 {
+        bench.note(format!("node {node} has {left} % left: level {target} reached: {reached}"));
+        assert!(reached, "node {node} does not say level {target} with {left} % left");
+        if target == 2 {
             let moment = Instant::now();
             let to = leads_elsewhere(bench, node).await;
-            bench.figure("handed_over_ms", moment.elapsed().as_secs_f64() * 1000.0);
+            bench.measure("handed_over_ms", moment.elapsed().as_secs_f64() * 1000.0);
             bench.check(
                 Invariant::Progress,
                 to.is_some(),
@@ -109,18 +109,18 @@ async fn disk_nearly_full(bench: &mut Bench) {
     }
     let moment = Instant::now();
     let next = bench.served_since(moment, NEXT_WRITE_WITHIN).await;
-    bench.figure("next_write_ms", next.as_secs_f64() * 1000.0);
+    bench.measure("next_write_ms", next.as_secs_f64() * 1000.0);
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     let lives = !bench.cluster().has_ended(node);
     bench.check(Invariant::StopsWhenWrong, lives, format!("node {node} lives on with a full disk: {lives}"));
 
     let leader = bench.cluster().leader().await;
     let second = (1..=3).find(|n| ![node, leader].contains(n)).expect("three nodes");
-    let (aim, left) = LEFT[1];
+    let (target, left) = LEFT[1];
     disks.of(second).fill_to(size * left / 100);
-    let reached = reaches(bench, second, aim).await;
+    let reached = reaches(bench, second, target).await;
     bench.injected("levels", u64::from(reached));
-    assert!(reached, "node {second} does not say level {aim} with {left} % left");
+    assert!(reached, "node {second} does not say level {target} with {left} % left");
     let refused = refused_for_room(&officer).await;
     bench.check(
         Invariant::Refused,
@@ -131,7 +131,7 @@ async fn disk_nearly_full(bench: &mut Bench) {
     bench.check(Invariant::Progress, completed.is_ok(), format!("a document then: {completed:?}"));
     disks.of(second).free();
     disks.of(node).free();
-    bench.over(fault);
+    bench.fault_ended(fault);
     let cleared = reaches(bench, node, 0).await;
     bench.check(Invariant::Progress, cleared, "with room again the level clears by itself");
     bench.redundant(fault, REDUNDANT_WITHIN).await;
@@ -173,16 +173,16 @@ async fn disk_full(bench: &mut Bench) {
     let node = bench.cluster().leader().await;
     let disk = disks.of(node);
     let fault = bench.fault(format!("the disk of node {node}, the leader, is full"));
-    let look = Look::begin(bench, node).await;
+    let observer = NodeObserver::begin(bench, node).await;
     let bytes = disk.fill();
-    bench.figure("filled_mib", bytes as f64 / f64::from(1 << 20));
+    bench.measure("filled_mib", bytes as f64 / f64::from(1 << 20));
     assert!(disk.available() < 1 << 20, "{} bytes are still free", disk.available());
     bench.injected("disks-filled", 1);
     // The node either notices the full disk before writing, or a write fails.
     let until = Instant::now() + NOTICES_WITHIN;
     let mut stands_by;
     let fate = loop {
-        let fate = look.fate_of_serving(bench, Duration::ZERO).await;
+        let fate = observer.fate_of_serving(bench, Duration::ZERO).await;
         let full = level(bench, node).await == Some(3);
         stands_by = full && bench.cluster().leader().await != node;
         if fate.stopped() || stands_by || Instant::now() > until {
@@ -193,13 +193,13 @@ async fn disk_full(bench: &mut Bench) {
     let detail = format!("with a full disk node {node} stands by: {stands_by}; {fate}");
     bench.note(detail.clone());
     bench.check(Invariant::StopsWhenWrong, fate.stopped() || stands_by, detail);
-    bench.figure("noticed_after_ms", fault.began.elapsed().as_secs_f64() * 1000.0);
+    bench.measure("noticed_after_ms", fault.began.elapsed().as_secs_f64() * 1000.0);
     let gone = Instant::now();
     let next = bench.served_since(gone, NEXT_WRITE_WITHIN).await;
-    bench.figure("next_write_ms", next.as_secs_f64() * 1000.0);
+    bench.measure("next_write_ms", next.as_secs_f64() * 1000.0);
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     disk.free();
-    bench.over(fault);
+    bench.fault_ended(fault);
     if bench.cluster().has_ended(node) || !bench.cluster().running().contains(&node) {
         if bench.cluster().running().contains(&node) {
             bench.cluster().kill(node);
@@ -214,32 +214,32 @@ const WATCHDOG_WITHIN: Duration = Duration::from_secs(20);
 /// The time for the process to disappear, which the kernel allows only once the disk responds.
 const ENDS_WITHIN: Duration = Duration::from_secs(10);
 /// The message that the watchdog logs.
-const WATCHDOG_SAYS: &str = "the disk does not answer";
+const WATCHDOG_MESSAGE: &str = "the disk does not answer";
 
 async fn hung_disk(bench: &mut Bench) {
     let (plan, disks) = power::plan(bench, FULL_MEBIBYTES, Journal::Ordered);
     bench.start(plan).await;
     let node = bench.cluster().leader().await;
-    let look = Look::begin(bench, node).await;
+    let observer = NodeObserver::begin(bench, node).await;
     let fault = bench.fault(format!("the disk of node {node}, the leader, does not answer"));
     let frozen = disks.of(node).freeze();
     let began = Instant::now();
     let next = bench.served_since(began, NEXT_WRITE_WITHIN).await;
-    bench.figure("next_write_ms", next.as_secs_f64() * 1000.0);
+    bench.measure("next_write_ms", next.as_secs_f64() * 1000.0);
     let until = began + WATCHDOG_WITHIN;
-    while !look.log(bench).contains(WATCHDOG_SAYS) && Instant::now() < until {
+    while !observer.log(bench).contains(WATCHDOG_MESSAGE) && Instant::now() < until {
         tokio::time::sleep(crate::harness::POLL).await;
     }
-    let said = look.log(bench).contains(WATCHDOG_SAYS);
+    let logged = observer.log(bench).contains(WATCHDOG_MESSAGE);
     // The watchdog firing proves that the disk really hung.
-    bench.injected("disks-frozen-until-the-watchdog", u64::from(said));
-    bench.figure("watchdog_after_ms", began.elapsed().as_secs_f64() * 1000.0);
+    bench.injected("disks-frozen-until-the-watchdog", u64::from(logged));
+    bench.measure("watchdog_after_ms", began.elapsed().as_secs_f64() * 1000.0);
     drop(frozen);
     let status = bench.cluster().ended(node, ENDS_WITHIN).await;
-    let detail = format!("the watchdog of node {node} spoke: {said}; the process ended with {status:?}");
-    bench.check(Invariant::StopsWhenWrong, said && status.is_some_and(|status| !status.success()), detail);
+    let detail = format!("the watchdog of node {node} spoke: {logged}; the process ended with {status:?}");
+    bench.check(Invariant::StopsWhenWrong, logged && status.is_some_and(|status| !status.success()), detail);
     assert!(status.is_some(), "node {node} did not end");
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     bench.cluster().start_node(node);
     bench.redundant(fault, REDUNDANT_WITHIN).await;

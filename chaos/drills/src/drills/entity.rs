@@ -34,9 +34,9 @@ async fn panicking_entity(bench: &mut Bench) {
     plan.binary = Some(sibling("okno-faulty"));
     bench.start(plan).await;
     let officer = bench.cluster().officer();
-    let ill = officer.open(1).await.expect("a case is opened");
+    let poisoned_case = officer.open(1).await.expect("a case is opened");
     let neighbour = officer.open(2).await.expect("a case is opened");
-    officer.add(&ill, "before").await.expect("a document is taken");
+    officer.add(&poisoned_case, "before").await.expect("a document is taken");
 
     let fault = bench.fault("a case panics again and again");
     let mut panics = 0;
@@ -48,7 +48,7 @@ async fn panicking_entity(bench: &mut Bench) {
         slowest = slowest.max(begun.elapsed());
         answered += 1;
         beside.expect("the neighbour answers");
-        match officer.once(poisoned(&ill)).await {
+        match officer.once(poisoned(&poisoned_case)).await {
             Err(error @ CallError::Refused(_)) => Ok(error),
             Err(error) => {
                 panics += u64::from(error.reason() == "ENTITY_FAILED");
@@ -59,7 +59,7 @@ async fn panicking_entity(bench: &mut Bench) {
     })
     .await;
     bench.injected("panic", panics);
-    bench.figure("neighbour_slowest_ms", slowest.as_secs_f64() * 1e3);
+    bench.measure("neighbour_slowest_ms", slowest.as_secs_f64() * 1e3);
     bench.check(
         Invariant::NeighboursUnharmed,
         quarantined.reason() == "ENTITY_QUARANTINED",
@@ -71,19 +71,19 @@ async fn panicking_entity(bench: &mut Bench) {
     let lost = bench.fault(format!("node {leader}, the leader, is killed"));
     bench.cluster().kill(leader);
     bench.recovered(lost, NEXT_WRITE_WITHIN).await;
-    let refused = officer.call(desk::document(&ill, "after the leader was lost")).await;
+    let refused = officer.call(desk::document(&poisoned_case, "after the leader was lost")).await;
     let stays = refused.as_ref().is_err_and(|error| error.reason() == "ENTITY_QUARANTINED");
     bench.check(Invariant::NeighboursUnharmed, stays, "the quarantine outlives the leader");
     bench.cluster().start_node(leader);
-    bench.over(lost);
+    bench.fault_ended(lost);
     bench.redundant(lost, REDUNDANT_WITHIN).await;
 
-    let entity = Some(proto::EntityRef { kind: "case".into(), id: ill.clone() });
+    let entity = Some(proto::EntityRef { kind: "case".into(), id: poisoned_case.clone() });
     let released = bench.cluster().admin().call(proto::ReleaseEntityRequest { meta: None, entity }).await;
     released.expect("an administrator releases the case");
-    bench.over(fault);
-    officer.add(&ill, "healthy").await.expect("a document is taken again");
-    let found = officer.case(&ill).await.expect("the case is there");
+    bench.fault_ended(fault);
+    officer.add(&poisoned_case, "healthy").await.expect("a document is taken again");
+    let found = officer.case(&poisoned_case).await.expect("the case is there");
     let references: Vec<&str> = found.documents.iter().map(|document| document.reference.as_str()).collect();
     let whole = references == ["before", "healthy"];
     bench.check(Invariant::Acknowledged, whole, format!("the released case holds {references:?}"));

@@ -67,7 +67,7 @@ async fn malformed(bench: &mut Bench) {
         *by_code.entry(format!("{code:?}").to_lowercase()).or_default() += 1;
     }
     for (code, times) in &by_code {
-        bench.figure(&format!("answered_{code}"), *times as f64);
+        bench.measure(&format!("answered_{code}"), *times as f64);
     }
     let inner: Vec<_> = codes.iter().filter(|(_, code)| *code == Code::Internal).collect();
     let detail = format!("{count} malformed calls: {by_code:?}; {inner:?} ended as internal errors");
@@ -76,7 +76,7 @@ async fn malformed(bench: &mut Bench) {
     let unharmed = !panicked(bench.cluster());
     bench.check(Invariant::StopsWhenWrong, unharmed, detail);
     garbage(bench).await;
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.cluster().assert_running();
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
@@ -85,8 +85,8 @@ async fn malformed(bench: &mut Bench) {
 /// Returns true if any node's log reports a panic.
 fn panicked(cluster: &Cluster) -> bool {
     // The node's panic hook logs the message and its location.
-    let tells = |line: &str| line.contains("panicked") && line.contains("location");
-    cluster.ids().into_iter().any(|node| cluster.log(node).lines().any(tells))
+    let is_panic = |line: &str| line.contains("panicked") && line.contains("location");
+    cluster.ids().into_iter().any(|node| cluster.log(node).lines().any(is_panic))
 }
 
 fn payload(rng: &mut impl Rng, n: usize) -> Bytes {
@@ -204,7 +204,7 @@ async fn huge_messages(bench: &mut Bench) {
         false_length(connection).await;
         bench.injected("false-length", 1);
     }
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.cluster().assert_running();
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
@@ -295,8 +295,8 @@ async fn rapid_reset(bench: &mut Bench) {
         closed += ended;
     }
     bench.injected("stream-reset", resets);
-    bench.figure("connections_closed_by_the_node", f64::from(closed));
-    bench.over(fault);
+    bench.measure("connections_closed_by_the_node", f64::from(closed));
+    bench.fault_ended(fault);
     bench.cluster().assert_running();
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;

@@ -1,7 +1,7 @@
 //! A drill in which a stopped node's stored data is tampered with.
 
 use crate::bench::Bench;
-use crate::disk::corrupt::Copy;
+use crate::disk::corrupt::SavedData;
 use crate::drill::Drill;
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::plan::Plan;
@@ -19,7 +19,7 @@ pub const JOURNAL_EDITED: Drill = Drill {
 };
 
 /// The original text in the files. `FORGED` replaces it.
-const TRUE: &[u8] = b"series 4500 number 174211";
+const ORIGINAL: &[u8] = b"series 4500 number 174211";
 const FORGED: &[u8] = b"series 4500 number 999999";
 
 async fn journal_edited(bench: &mut Bench) {
@@ -27,7 +27,7 @@ async fn journal_edited(bench: &mut Bench) {
     bench.start(Plan::default()).await;
     let officer = bench.cluster().officer();
     let case = officer.open(1).await.expect("a case is opened");
-    let reference = std::str::from_utf8(TRUE).expect("plain text");
+    let reference = std::str::from_utf8(ORIGINAL).expect("plain text");
     officer.add(&case, reference).await.expect("a document is taken");
     let node = bench.cluster().follower().await;
     let index = bench.cluster().status(node).await.expect("it answers").commit_index;
@@ -40,17 +40,17 @@ async fn journal_edited(bench: &mut Bench) {
     let before = bench.cluster().verified(node);
     bench.check(Invariant::JournalWhole, before.is_ok(), format!("before it was edited: {before:?}"));
     let data = bench.cluster().entry(node).data.clone();
-    let intact = Copy::take(&data, bench.scratch());
+    let intact = SavedData::take(&data, bench.scratch());
     bench.injected("edited-places", edit(&data));
     let edited = bench.cluster().verified(node);
     let found = edited.is_err();
     bench.check(Invariant::StopsWhenWrong, found, format!("edited, okno verify says: {edited:?}"));
-    intact.put_back();
+    intact.restore();
     let after = bench.cluster().verified(node);
     bench.check(Invariant::JournalWhole, after.is_ok(), format!("put back: {after:?}"));
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.cluster().start_node(node);
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
@@ -66,9 +66,9 @@ fn edit(folder: &Path) -> u64 {
         }
         let mut bytes = std::fs::read(entry.path()).expect("as above");
         let found: Vec<usize> = bytes
-            .windows(TRUE.len())
+            .windows(ORIGINAL.len())
             .enumerate()
-            .filter(|(_, part)| *part == TRUE)
+            .filter(|(_, part)| *part == ORIGINAL)
             .map(|(at, _)| at)
             .collect();
         for at in &found {

@@ -5,7 +5,7 @@ use crate::bench::Bench;
 use crate::drill::{Drill, Need};
 use crate::drills::network;
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
-use crate::fate::{Fate, Look};
+use crate::fate::{Fate, NodeObserver};
 use crate::harness::cluster::okno;
 use crate::harness::members::oknoctl;
 use crate::harness::plan::{Launch, Plan};
@@ -54,22 +54,22 @@ const CHANGED_WITHIN: Duration = Duration::from_secs(60);
 const WATCHED: Duration = Duration::from_secs(3);
 
 /// Returns a plan with log retention so short that any joining or returning node needs a snapshot.
-pub(super) fn short() -> Plan {
+pub(super) fn short_log_plan() -> Plan {
     Plan::default().setting("raft", "keep_log_for", "1s").setting("raft", "keep_log_entries", 100)
 }
 
 /// Retries a membership change until it succeeds, and returns the number of attempts.
 async fn change(bench: &mut Bench, arguments: &[&str]) -> u64 {
     let cluster = bench.cluster();
-    let mut asked = 0;
+    let mut requests = 0;
     eventually(&format!("{arguments:?}"), CHANGED_WITHIN, async || {
-        asked += 1;
+        requests += 1;
         // Use a shorter deadline than usual, because the leader may change at any moment without notice.
-        let said = oknoctl(cluster, &[&["--deadline", "4s", "member"], arguments].concat()).await;
-        if said.code == 0 { Ok(()) } else { Err(said) }
+        let output = oknoctl(cluster, &[&["--deadline", "4s", "member"], arguments].concat()).await;
+        if output.code == 0 { Ok(()) } else { Err(output) }
     })
     .await;
-    asked
+    requests
 }
 
 async fn members_change(bench: &mut Bench) {
@@ -77,8 +77,8 @@ async fn members_change(bench: &mut Bench) {
         bench.injected(kind, 0);
     }
     let all: Vec<u64> = (1..=5).collect();
-    bench.keep(Lab::new(&all));
-    let mut plan = short();
+    bench.retain(Lab::new(&all));
+    let mut plan = short_log_plan();
     for node in 1..=3 {
         plan = plan.host(node, lab::address(node).into()).launch(node, Launch::by(Lab::prefix(node)));
     }
@@ -91,24 +91,24 @@ async fn members_change(bench: &mut Bench) {
 
     bench.cluster().start_node(4);
     let address = bench.cluster().entry(4).peers.to_string();
-    let leader = network::led(bench).await.0;
+    let leader = network::confirmed_leader(bench).await.0;
     let fault = bench.fault(format!("node 4 is added while node {leader}, the leader, is killed"));
     let add = ["add", "4", "--address", &address];
     // The request is in flight when the leader dies, so its outcome is unknown.
-    let asked = ask(bench, leader, &add);
+    let requests = spawn_change(bench, leader, &add);
     bench.cluster().kill(leader);
     bench.injected("added-while-leader-killed", 1);
-    drop(asked);
+    drop(requests);
     let times = change(bench, &add).await;
     bench.note(format!("it was asked for {times} times"));
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.cluster().start_node(leader);
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.cluster().wait_voter(4, CHANGED_WITHIN).await;
     bench.absent.remove(&4);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 
-    let leader = network::led(bench).await.0;
+    let leader = network::confirmed_leader(bench).await.0;
     let gone =
         bench.cluster().ids().into_iter().find(|node| *node < 4 && *node != leader).expect("one of two");
     let fault = bench.fault(format!(
@@ -116,33 +116,33 @@ async fn members_change(bench: &mut Bench) {
     ));
     let rules = fault::around(leader, &[1, 2, 3, 4], Fault::Drop);
     let remove = ["remove", &gone.to_string()];
-    let asked = ask(bench, leader, &remove);
+    let requests = spawn_change(bench, leader, &remove);
     bench.recovered(fault, network::NEXT_WRITE_WITHIN).await;
     let times = change(bench, &remove).await;
     bench.note(format!("it was asked for {times} times"));
-    drop(asked);
+    drop(requests);
     network::heal(bench, fault, "removed-while-leader-isolated", rules);
     let (reason, remedy) = bench.cluster().wait_closed(gone, CHANGED_WITHIN).await;
-    let said = reason.starts_with("removed") && remedy.contains("--join");
-    bench.check(Invariant::StopsWhenWrong, said, format!("node {gone} was taken out: {reason}; {remedy}"));
+    let output = reason.starts_with("removed") && remedy.contains("--join");
+    bench.check(Invariant::StopsWhenWrong, output, format!("node {gone} was taken out: {reason}; {remedy}"));
     bench.cluster().terminate(gone).await;
     bench.cluster().retire(gone);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 
     bench.cluster().start_node(5);
     let address = bench.cluster().entry(5).peers.to_string();
-    let leader = network::led(bench).await.0;
+    let leader = network::confirmed_leader(bench).await.0;
     let fault = bench.fault(format!("node 5 is added while node {leader}, the leader, is paused"));
     let add = ["add", "5", "--address", &address];
-    let asked = ask(bench, leader, &add);
+    let requests = spawn_change(bench, leader, &add);
     bench.cluster().pause(leader);
     bench.injected("added-while-leader-paused", 1);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     let times = change(bench, &add).await;
     bench.note(format!("it was asked for {times} times"));
     bench.cluster().resume(leader);
-    bench.over(fault);
-    drop(asked);
+    bench.fault_ended(fault);
+    drop(requests);
     bench.cluster().wait_voter(5, CHANGED_WITHIN).await;
     bench.absent.remove(&5);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
@@ -163,7 +163,7 @@ async fn members_change(bench: &mut Bench) {
 
 /// Requests a membership change from one node without waiting for the result. Dropping the handle kills the
 /// request.
-fn ask(bench: &mut Bench, of: u64, arguments: &[&str]) -> tokio::process::Child {
+fn spawn_change(bench: &mut Bench, of: u64, arguments: &[&str]) -> tokio::process::Child {
     let node = of.to_string();
     let mut command = tokio::process::Command::from(crate::harness::cluster::bare(
         &crate::harness::cluster::sibling("oknoctl"),
@@ -183,27 +183,27 @@ fn ask(bench: &mut Bench, of: u64, arguments: &[&str]) -> tokio::process::Child 
 
 async fn data_wiped(bench: &mut Bench) {
     bench.injected("directories-wiped", 0);
-    bench.start(short()).await;
+    bench.start(short_log_plan()).await;
     let node = bench.cluster().follower().await;
     let fault = bench.fault(format!("node {node} is killed and loses its data"));
     bench.cluster().kill(node);
     bench.cluster().wipe(node);
     bench.injected("directories-wiped", 1);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
-    let (status, said) = bench.cluster().start_refused(node, NEXT_WRITE_WITHIN);
-    let refused = !status.success() && said.contains("never used");
+    let (status, output) = bench.cluster().start_refused(node, NEXT_WRITE_WITHIN);
+    let refused = !status.success() && output.contains("never used");
     bench.check(Invariant::StopsWhenWrong, refused, format!("with nothing it ended with {status}"));
 
     let entry = bench.cluster().entry(node).clone();
     let settings = entry.settings.display().to_string();
     let made = okno(&["init", "--config", &settings, "--members", bench.cluster().founders()]);
     assert!(made.status.success(), "{}", String::from_utf8_lossy(&made.stderr));
-    let look = Look::begin(bench, node).await;
+    let observer = NodeObserver::begin(bench, node).await;
     bench.cluster().start_node(node);
-    let fate = look.fate(bench, REDUNDANT_WITHIN).await;
-    let told =
+    let fate = observer.fate(bench, REDUNDANT_WITHIN).await;
+    let explained =
         matches!(&fate, Fate::Quarantined { reason, took_part: false, .. } if reason.contains("incarnation"));
-    bench.check(Invariant::StopsWhenWrong, told, format!("under its old id node {node} {fate}"));
+    bench.check(Invariant::StopsWhenWrong, explained, format!("under its old id node {node} {fate}"));
     bench.cluster().terminate(node).await;
     bench.cluster().wipe(node);
 
@@ -213,8 +213,8 @@ async fn data_wiped(bench: &mut Bench) {
     let replace = ["replace", &old, "--with", "4", "--address", &address];
     let began = Instant::now();
     change(bench, &replace).await;
-    bench.figure("replaced_within_ms", began.elapsed().as_secs_f64() * 1e3);
-    bench.over(fault);
+    bench.measure("replaced_within_ms", began.elapsed().as_secs_f64() * 1e3);
+    bench.fault_ended(fault);
     bench.cluster().wait_voter(4, CHANGED_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
@@ -222,8 +222,8 @@ async fn data_wiped(bench: &mut Bench) {
 
 async fn one_survivor(bench: &mut Bench) {
     bench.injected("members-lost-for-good", 0);
-    bench.start(short()).await;
-    let survivor = network::led(bench).await.0;
+    bench.start(short_log_plan()).await;
+    let survivor = network::confirmed_leader(bench).await.0;
     let lost: Vec<u64> = bench.cluster().ids().into_iter().filter(|node| *node != survivor).collect();
     let fault =
         bench.fault(format!("nodes {lost:?} are lost; node {survivor}, which led, is all that is left"));
@@ -235,18 +235,18 @@ async fn one_survivor(bench: &mut Bench) {
     let old_entry = bench.cluster().entry(lost[0]).clone();
     let data = bench.cluster().entry(survivor).data.display().to_string();
     let old_id = bench.cluster().file.cluster_id.to_string();
-    let looked = oknoctl(bench.cluster(), &["recover", "--data-dir", &data]).await.done();
+    let preview = oknoctl(bench.cluster(), &["recover", "--data-dir", &data]).await.done();
     let made = oknoctl(bench.cluster(), &["recover", "--data-dir", &data, "--confirm", &old_id]).await.done();
-    let stated = made["last_index"] == looked["last_index"] && made["last_index"].as_u64() > Some(0);
-    bench.check(Invariant::Restorable, stated, format!("stated before {looked}, done {made}"));
-    bench.figure("last_index_recovered", made["last_index"].as_f64().unwrap_or_default());
+    let stated = made["last_index"] == preview["last_index"] && made["last_index"].as_u64() > Some(0);
+    bench.check(Invariant::Restorable, stated, format!("stated before {preview}, done {made}"));
+    bench.measure("last_index_recovered", made["last_index"].as_f64().unwrap_or_default());
     let id: uuid::Uuid =
         made["cluster"].as_str().and_then(|id| id.parse().ok()).expect("a cluster id is told");
     bench.check(Invariant::Restorable, id.to_string() != old_id, "the cluster id is new");
     bench.cluster().refound(survivor, id);
     bench.cluster().start_node(survivor);
     let back = bench.recovered(fault, CHANGED_WITHIN).await;
-    bench.figure("served_again_after_ms", back.as_secs_f64() * 1e3);
+    bench.measure("served_again_after_ms", back.as_secs_f64() * 1e3);
 
     // One of the lost nodes turns out to have been only temporarily down.
     bench.cluster().file.nodes.push(old_entry.clone());
@@ -271,9 +271,9 @@ async fn one_survivor(bench: &mut Bench) {
         bench.cluster().make_joiner(node);
         bench.cluster().start_node(node);
         let took = bench.cluster().add_voter(node, CHANGED_WITHIN).await;
-        bench.figure(&format!("node_{node}_voted_after_ms"), took.as_secs_f64() * 1e3);
+        bench.measure(&format!("node_{node}_voted_after_ms"), took.as_secs_f64() * 1e3);
     }
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.redundant(fault, CHANGED_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }

@@ -81,7 +81,7 @@ pub const SWIZZLE: Drill = Drill {
 pub(super) async fn start(bench: &mut Bench) -> Vec<u64> {
     let mut plan = Plan::default();
     let nodes: Vec<u64> = plan.ids().collect();
-    bench.keep(Lab::new(&nodes));
+    bench.retain(Lab::new(&nodes));
     for node in &nodes {
         plan = plan.host(*node, lab::address(*node).into()).launch(*node, Launch::by(Lab::prefix(*node)));
     }
@@ -90,7 +90,7 @@ pub(super) async fn start(bench: &mut Bench) -> Vec<u64> {
 }
 
 /// Returns the leader and its term, as confirmed by the leader itself.
-pub(super) async fn led(bench: &mut Bench) -> (u64, u64) {
+pub(super) async fn confirmed_leader(bench: &mut Bench) -> (u64, u64) {
     let cluster = bench.cluster();
     eventually("a leader that says so", NEXT_WRITE_WITHIN, async || {
         let leader = cluster.leader().await;
@@ -109,20 +109,20 @@ pub(super) async fn led(bench: &mut Bench) -> (u64, u64) {
 pub(super) fn heal(bench: &mut Bench, fault: Marked, kind: &str, rules: Vec<Rule>) -> Instant {
     let caught = fault::heal(rules);
     bench.injected(kind, caught);
-    bench.over(fault);
+    bench.fault_ended(fault);
     Instant::now()
 }
 
 async fn leader_isolated(bench: &mut Bench) {
     let nodes = start(bench).await;
-    let (leader, term) = led(bench).await;
+    let (leader, term) = confirmed_leader(bench).await;
     let fault = bench.fault(format!("node {leader}, the leader, is cut off from the others"));
     let rules = fault::around(leader, &nodes, Fault::Drop);
     let cut = Instant::now();
     let next = bench.served_since(cut, NEXT_WRITE_WITHIN).await;
-    bench.figure("next_write_ms", next.as_secs_f64() * 1000.0);
+    bench.measure("next_write_ms", next.as_secs_f64() * 1000.0);
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
-    let (successor, later) = led(bench).await;
+    let (successor, later) = confirmed_leader(bench).await;
     assert!(
         successor != leader && later > term,
         "node {successor} leads term {later}, after {leader} in {term}"
@@ -137,14 +137,14 @@ async fn leader_isolated(bench: &mut Bench) {
         }
     })
     .await;
-    bench.figure("stepped_down_within_ms", stepped_down.as_secs_f64() * 1000.0);
+    bench.measure("stepped_down_within_ms", stepped_down.as_secs_f64() * 1000.0);
     heal(bench, fault, "packets-dropped", rules);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
 
 /// Applies a cut under load and checks that service continues with the same leader and term.
 async fn term_is_stable(bench: &mut Bench, what: String, rules: impl FnOnce() -> Vec<Rule>) {
-    let (leader, term) = led(bench).await;
+    let (leader, term) = confirmed_leader(bench).await;
     let fault = bench.fault(what);
     let rules = rules();
     let cut = Instant::now();
@@ -154,7 +154,7 @@ async fn term_is_stable(bench: &mut Bench, what: String, rules: impl FnOnce() ->
     let healed = heal(bench, fault, "packets-dropped", rules);
     bench.served_since(healed, NEXT_WRITE_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
-    let (now_leader, now_term) = led(bench).await;
+    let (now_leader, now_term) = confirmed_leader(bench).await;
     bench.check(
         Invariant::OneLeader,
         (now_leader, now_term) == (leader, term),
@@ -163,7 +163,7 @@ async fn term_is_stable(bench: &mut Bench, what: String, rules: impl FnOnce() ->
 }
 
 async fn a_follower(bench: &mut Bench, nodes: &[u64]) -> (u64, u64) {
-    let (leader, _) = led(bench).await;
+    let (leader, _) = confirmed_leader(bench).await;
     let followers: Vec<u64> = nodes.iter().copied().filter(|node| *node != leader).collect();
     let chosen = *followers.choose(&mut bench.rng).expect("three nodes run");
     (leader, chosen)
@@ -217,10 +217,10 @@ async fn swizzle(bench: &mut Bench) {
             bench.injected("packets-dropped", fault::heal(rules));
         }
         bench.injected("swizzles", 1);
-        bench.over(fault);
+        bench.fault_ended(fault);
         let end = Instant::now();
         let next = bench.served_since(end, NEXT_WRITE_WITHIN).await;
-        bench.figure(&format!("next_write_after_{round}_ms"), next.as_secs_f64() * 1000.0);
+        bench.measure(&format!("next_write_after_{round}_ms"), next.as_secs_f64() * 1000.0);
         bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
         last = Some(fault);
     }

@@ -7,7 +7,7 @@ use crate::harness::plan::Plan;
 use crate::net::fault::{self, Fault};
 use crate::net::half_open;
 use crate::net::lab;
-use crate::net::proxy::{Line, Proxy};
+use crate::net::proxy::{Link, Proxy};
 use okno_checks::invariants::Invariant;
 use rand::Rng;
 use std::sync::Arc;
@@ -85,12 +85,12 @@ async fn lossy(bench: &mut Bench) {
             bench.served_since(began, NEXT_WRITE_WITHIN).await;
         }
         let rate = (bench.acknowledged() - before) as f64 / began.elapsed().as_secs_f64();
-        bench.figure(&format!("writes_per_second_at_{percent}_percent"), rate);
+        bench.measure(&format!("writes_per_second_at_{percent}_percent"), rate);
         network::heal(bench, fault, &format!("packets-lost-at-{percent}-percent"), rules);
     }
     let healed = Instant::now();
     let next = bench.served_since(healed, NEXT_WRITE_WITHIN).await;
-    bench.figure("next_write_ms", next.as_secs_f64() * 1000.0);
+    bench.measure("next_write_ms", next.as_secs_f64() * 1000.0);
     bench.redundant(last.expect("three stages"), REDUNDANT_WITHIN).await;
 }
 
@@ -103,33 +103,33 @@ async fn slow_links(bench: &mut Bench) {
         proxies.push((node, proxy));
     }
     bench.prepare(plan);
-    let mut lines: Vec<Arc<Line>> = Vec::new();
+    let mut links: Vec<Arc<Link>> = Vec::new();
     for (node, proxy) in &mut proxies {
         proxy.forward(bench.cluster().entry(*node).peers);
-        lines.push(Arc::clone(&proxy.line));
+        links.push(Arc::clone(&proxy.link));
     }
-    bench.keep(proxies);
+    bench.retain(proxies);
     bench.begin().await;
     let stages = [("long", 20, 15, 0), ("long-and-narrow", 100, 100, 512 << 10)];
     let mut first = None;
     for (name, delay, jitter, bytes_per_second) in stages {
-        let held: u64 = lines.iter().map(|line| line.held.load(Ordering::Relaxed)).sum();
+        let held: u64 = links.iter().map(|line| line.held.load(Ordering::Relaxed)).sum();
         let fault = bench.fault(format!("{name} lines between nodes: {delay}–{} ms", delay + jitter));
         first.get_or_insert(fault);
-        for line in &lines {
+        for line in &links {
             line.set(Duration::from_millis(delay), Duration::from_millis(jitter), bytes_per_second);
         }
         let (before, began) = (bench.acknowledged(), Instant::now());
         tokio::time::sleep(STAGE).await;
         bench.served_since(began, NEXT_WRITE_WITHIN).await;
         let rate = (bench.acknowledged() - before) as f64 / began.elapsed().as_secs_f64();
-        bench.figure(&format!("writes_per_second_{name}"), rate);
-        for line in &lines {
+        bench.measure(&format!("writes_per_second_{name}"), rate);
+        for line in &links {
             line.set(Duration::ZERO, Duration::ZERO, 0);
         }
-        let now: u64 = lines.iter().map(|line| line.held.load(Ordering::Relaxed)).sum();
+        let now: u64 = links.iter().map(|line| line.held.load(Ordering::Relaxed)).sum();
         bench.injected(&format!("chunks-held-back-{name}"), now - held);
-        bench.over(fault);
+        bench.fault_ended(fault);
     }
     let healed = Instant::now();
     bench.served_since(healed, NEXT_WRITE_WITHIN).await;
@@ -146,11 +146,11 @@ async fn narrow_links(bench: &mut Bench) {
     tokio::time::sleep(STAGE).await;
     bench.served_since(began, NEXT_WRITE_WITHIN).await;
     let rate = (bench.acknowledged() - before) as f64 / began.elapsed().as_secs_f64();
-    bench.figure("writes_per_second_narrow", rate);
+    bench.measure("writes_per_second_narrow", rate);
     for node in &nodes {
         bench.injected("packets-held-back", lab::unthrottle(*node));
     }
-    bench.over(fault);
+    bench.fault_ended(fault);
     let healed = Instant::now();
     bench.served_since(healed, NEXT_WRITE_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
@@ -162,7 +162,7 @@ async fn resets(bench: &mut Bench) {
     let nodes = network::start(bench).await;
     let mut first = None;
     for _ in 0..RESETS_TIMES {
-        let (leader, _) = network::led(bench).await;
+        let (leader, _) = network::confirmed_leader(bench).await;
         let followers: Vec<u64> = nodes.iter().copied().filter(|node| *node != leader).collect();
         let follower = followers[bench.rng.gen_range(0..followers.len())];
         let (from, to) = if bench.rng.r#gen() { (leader, follower) } else { (follower, leader) };
@@ -199,7 +199,7 @@ async fn half_open(bench: &mut Bench) {
     bench.cluster().start_node(follower);
     bench.injected("kill-follower", 1);
     bench.redundant(restarted, REDUNDANT_WITHIN).await;
-    bench.over(restarted);
+    bench.fault_ended(restarted);
     let total = silent.len();
     let until = Instant::now() + CLOSED_WITHIN;
     let mut closed = 0;
@@ -212,8 +212,8 @@ async fn half_open(bench: &mut Bench) {
         closed == total,
         format!("{closed} of {total} silent connections were closed by the nodes"),
     );
-    bench.figure("all_closed_after_ms", fault.began.elapsed().as_secs_f64() * 1000.0);
-    bench.over(fault);
+    bench.measure("all_closed_after_ms", fault.began.elapsed().as_secs_f64() * 1000.0);
+    bench.fault_ended(fault);
     let end = Instant::now();
     bench.served_since(end, NEXT_WRITE_WITHIN).await;
 }

@@ -2,7 +2,7 @@
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
-use crate::harness::office::{Hall, Machine, Setup, Window};
+use crate::harness::office::{Hall, OfficeServer, Setup, Window};
 use crate::harness::plan::Plan;
 use crate::load::Staff;
 use crate::load::visitors::{Ledger, Receptions};
@@ -18,7 +18,7 @@ pub const OFFICE_ALONE: Drill = Drill {
                silently. Meanwhile the portal sends applications to both. Then the lines are mended.",
     expected: "Both offices go on. In the end the cluster has every case once, with the number, documents, time and deadline \
                of its receipt; no case number and no ticket was given twice.",
-    run: |bench| Box::pin(alone(bench)),
+    run: |bench| Box::pin(offline(bench)),
 };
 
 pub const OFFICE_RETURNS_TWICE: Drill = Drill {
@@ -48,12 +48,12 @@ async fn begin(bench: &mut Bench) {
     bench.begin_with(Staff { pause: Duration::from_millis(100), ..Staff::default() }).await;
 }
 
-async fn office(bench: &mut Bench, code: &str) -> (Machine, Vec<Window>) {
-    let hall = Hall::furnish(bench.cluster(), code, WINDOWS).await;
-    let machine =
-        Machine::start(bench.cluster(), Setup { office: code.to_owned(), ..Setup::default() }).await;
-    let windows = hall.windows(&machine.server()).await;
-    (machine, windows)
+async fn office(bench: &mut Bench, code: &str) -> (OfficeServer, Vec<Window>) {
+    let hall = Hall::create(bench.cluster(), code, WINDOWS).await;
+    let server =
+        OfficeServer::start(bench.cluster(), Setup { office: code.to_owned(), ..Setup::default() }).await;
+    let windows = hall.windows(&server.server()).await;
+    (server, windows)
 }
 
 /// Sleeps for a random time, so that a fault can hit any step of a reception.
@@ -61,58 +61,58 @@ async fn any_moment(bench: &mut Bench) {
     tokio::time::sleep(Duration::from_millis(bench.rng.gen_range(0..300))).await;
 }
 
-async fn judge(bench: &mut Bench, ledger: &Ledger, machines: &[&Machine]) {
-    for machine in machines {
-        machine.settled().await;
-        let peak = machine.peak_memory();
-        let text = format!("the machine of {} took {} MB", machine.office, peak / 1_000_000);
+async fn check_offices(bench: &mut Bench, ledger: &Ledger, servers: &[&OfficeServer]) {
+    for server in servers {
+        server.settled().await;
+        let peak = server.peak_memory();
+        let text = format!("the machine of {} took {} MB", server.office, peak / 1_000_000);
         bench.check(Invariant::MemoryBounded, peak <= RESIDENT_MAX, text);
     }
-    bench.figure("receipts", ledger.receipts() as f64);
-    for verdict in ledger.judge(bench.cluster()).await {
+    bench.measure("receipts", ledger.receipts() as f64);
+    for verdict in ledger.check(bench.cluster()).await {
         bench.check(verdict.id, verdict.held, verdict.detail);
     }
 }
 
-async fn alone(bench: &mut Bench) {
+async fn offline(bench: &mut Bench) {
     bench.injected("offices-alone", 0);
     begin(bench).await;
     let (one, windows) = office(bench, "lesnaya").await;
     let (other, more_windows) = office(bench, "gornaya").await;
-    let (machines, ledger) = ([&one, &other], Ledger::default());
+    let (servers, ledger) = ([&one, &other], Ledger::default());
     let mut receptions = Receptions::start(&ledger, [windows, more_windows].concat(), BRISK);
     receptions.more(12).await;
-    for machine in machines {
-        machine.wait("linked").await;
+    for server in servers {
+        server.wait("linked").await;
     }
     any_moment(bench).await;
     let fault = bench.fault("one office's line is cut, another's falls silent");
-    one.line.cut();
-    other.line.silence();
-    for machine in machines {
-        machine.until("the office works alone", |status| status.state == "alone" && status.things > 0).await;
+    one.link.cut();
+    other.link.silence();
+    for server in servers {
+        server.until("the office works alone", |status| status.state == "alone" && status.things > 0).await;
         bench.injected("offices-alone", 1);
     }
-    bench.figure("both_at_work_alone_ms", fault.began.elapsed().as_secs_f64() * 1e3);
+    bench.measure("both_at_work_alone_ms", fault.began.elapsed().as_secs_f64() * 1e3);
     for _ in 0..3 {
-        for machine in machines {
-            ledger.apply_by_portal(bench.cluster(), &machine.office).await;
+        for server in servers {
+            ledger.apply_by_portal(bench.cluster(), &server.office).await;
         }
         receptions.more(20).await;
     }
     receptions.pace(CALM / 4);
     let back = Instant::now();
-    bench.over(fault);
-    for machine in machines {
-        machine.line.mend();
+    bench.fault_ended(fault);
+    for server in servers {
+        server.link.restore();
     }
-    for machine in machines {
-        machine.settled().await;
+    for server in servers {
+        server.settled().await;
     }
-    bench.figure("reunion_ms", back.elapsed().as_secs_f64() * 1e3);
+    bench.measure("reunion_ms", back.elapsed().as_secs_f64() * 1e3);
     receptions.more(12).await;
-    bench.figure("longest_reception_ms", receptions.finish().await.as_secs_f64() * 1e3);
-    judge(bench, &ledger, &machines).await;
+    bench.measure("longest_reception_ms", receptions.finish().await.as_secs_f64() * 1e3);
+    check_offices(bench, &ledger, &servers).await;
 }
 
 async fn returns_twice(bench: &mut Bench) {
@@ -120,43 +120,43 @@ async fn returns_twice(bench: &mut Bench) {
         bench.injected(kind, 0);
     }
     begin(bench).await;
-    let (mut machine, windows) = office(bench, "lesnaya").await;
+    let (mut server, windows) = office(bench, "lesnaya").await;
     let ledger = Ledger::default();
     let mut receptions = Receptions::start(&ledger, windows, BRISK);
     receptions.more(6).await;
     any_moment(bench).await;
     let fault = bench.fault("the office's line is cut");
-    machine.line.cut();
-    machine.until("half a backlog", |status| status.untold >= BACKLOG / 2).await;
-    let mut old = machine.copy(bench.cluster()).await;
-    ledger.apply_by_portal(bench.cluster(), &machine.office).await;
-    machine.until("a backlog", |status| status.untold >= BACKLOG).await;
+    server.link.cut();
+    server.until("half a backlog", |status| status.untold >= BACKLOG / 2).await;
+    let mut old = server.clone_disk(bench.cluster()).await;
+    ledger.apply_by_portal(bench.cluster(), &server.office).await;
+    server.until("a backlog", |status| status.untold >= BACKLOG).await;
     receptions.pace(CALM);
 
-    let before = machine.told(bench.cluster()).await;
+    let before = server.synced(bench.cluster()).await;
     bench.note("the line is back, and narrow");
-    machine.line.narrow(NARROW_KILOBITS, Duration::from_millis(20));
-    machine.line.mend();
-    machine.tells_beyond(bench.cluster(), before).await;
+    server.link.narrow(NARROW_KILOBITS, Duration::from_millis(20));
+    server.link.restore();
+    server.wait_synced(bench.cluster(), before).await;
     any_moment(bench).await;
-    machine.line.silence();
-    let status = machine.until("the line is down", |status| !status.line_up).await;
-    let told = machine.told(bench.cluster()).await - before;
-    bench.note(format!("it breaks again, with {told} entries told and {} not", status.untold));
-    bench.injected("tellings-broken-off", u64::from(told < BACKLOG));
+    server.link.silence();
+    let status = server.until("the line is down", |status| !status.line_up).await;
+    let synced = server.synced(bench.cluster()).await - before;
+    bench.note(format!("it breaks again, with {synced} entries told and {} not", status.untold));
+    bench.injected("tellings-broken-off", u64::from(synced < BACKLOG));
 
     receptions.pace(BRISK);
     receptions.more(6).await;
     any_moment(bench).await;
     bench.note("the machine is killed, and opened with its recovery code");
-    machine.reopen().await;
+    server.reopen().await;
     bench.injected("machines-killed", 1);
     receptions.more(6).await;
     receptions.pace(CALM / 4);
-    machine.line.narrow(0, Duration::ZERO);
-    machine.line.mend();
-    bench.over(fault);
-    machine.settled().await;
+    server.link.narrow(0, Duration::ZERO);
+    server.link.restore();
+    bench.fault_ended(fault);
+    server.settled().await;
 
     let fault = bench.fault("an old copy of the machine is started");
     old.run();
@@ -166,8 +166,8 @@ async fn returns_twice(bench: &mut Bench) {
     bench.check(Invariant::Refused, status.state == "fenced", format!("the old copy is {}", status.state));
     receptions.more(6).await;
     old.kill();
-    bench.over(fault);
+    bench.fault_ended(fault);
     receptions.finish().await;
-    ledger.apply_by_portal(bench.cluster(), &machine.office).await;
-    judge(bench, &ledger, &[&machine]).await;
+    ledger.apply_by_portal(bench.cluster(), &server.office).await;
+    check_offices(bench, &ledger, &[&server]).await;
 }

@@ -33,7 +33,7 @@ const MEASURED: Duration = Duration::from_secs(2);
 const OVERLOADED: Duration = Duration::from_secs(5);
 const TIMES: u64 = 5;
 /// The limit on open-loop calls in flight, which prevents the drill itself from running out of resources.
-const UNDER_WAY_MAX: usize = 20_000;
+const IN_FLIGHT_MAX: usize = 20_000;
 const ATTEMPT: Duration = Duration::from_secs(5);
 /// The interval at which due calls are sent in a batch.
 const SLICE: Duration = Duration::from_millis(10);
@@ -78,21 +78,21 @@ async fn overload(bench: &mut Bench) {
     }
     while callers.join_next().await.is_some() {}
     let capacity = (counts.done.load(Ordering::Relaxed) as f64 / MEASURED.as_secs_f64()).max(1.0);
-    bench.figure("waiting_callers_per_second", capacity);
+    bench.measure("waiting_callers_per_second", capacity);
 
     let counts = Arc::new(Counts::default());
     let fault = bench.fault(format!("{TIMES} times as many calls as can be done"));
     let rate = capacity * TIMES as f64;
-    let mut asked = 0_u64;
-    let mut under_way = JoinSet::new();
+    let mut sent = 0_u64;
+    let mut in_flight = JoinSet::new();
     let mut slowest_slice = u64::MAX;
     let mut seconds: BTreeMap<u64, u64> = BTreeMap::new();
     while fault.began.elapsed() < OVERLOADED {
         let due = (fault.began.elapsed().as_secs_f64() * rate) as u64;
-        while asked < due && under_way.len() < UNDER_WAY_MAX {
-            let n = usize::try_from(asked).unwrap_or(0);
+        while sent < due && in_flight.len() < IN_FLIGHT_MAX {
+            let n = usize::try_from(sent).unwrap_or(0);
             let (desk, hot, counts) = (desks[n % desks.len()].clone(), Arc::clone(&hot), Arc::clone(&counts));
-            under_way.spawn(async move {
+            in_flight.spawn(async move {
                 // Calls to the single hot case reach the per-entity limit first.
                 if n.is_multiple_of(2) {
                     call(&desk, desk::document(&hot, &format!("o-{n}")), &counts).await;
@@ -100,14 +100,14 @@ async fn overload(bench: &mut Bench) {
                     call(&desk, desk::open(people::QUIET_OFFICE, 1), &counts).await;
                 }
             });
-            asked += 1;
+            sent += 1;
         }
         seconds.insert(fault.began.elapsed().as_secs(), counts.done.load(Ordering::Relaxed));
-        while under_way.try_join_next().is_some() {}
+        while in_flight.try_join_next().is_some() {}
         tokio::time::sleep(SLICE).await;
     }
-    while under_way.join_next().await.is_some() {}
-    bench.over(fault);
+    while in_flight.join_next().await.is_some() {}
+    bench.fault_ended(fault);
     let mut before = 0;
     for done in seconds.values() {
         slowest_slice = slowest_slice.min(done - before);
@@ -115,22 +115,22 @@ async fn overload(bench: &mut Bench) {
     }
     let get = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
     let (done, turned_away) = (get(&counts.done), get(&counts.turned_away));
-    bench.injected("calls-beyond-capacity", asked.saturating_sub(done));
+    bench.injected("calls-beyond-capacity", sent.saturating_sub(done));
     bench.injected("turned-away", turned_away);
-    bench.figure("asked_per_second", asked as f64 / OVERLOADED.as_secs_f64());
-    bench.figure("done_per_second", done as f64 / OVERLOADED.as_secs_f64());
-    bench.figure("done_in_the_slowest_second", slowest_slice as f64);
-    bench.figure("turned_away", turned_away as f64);
-    bench.figure("refused_by_a_rule", get(&counts.refused) as f64);
+    bench.measure("asked_per_second", sent as f64 / OVERLOADED.as_secs_f64());
+    bench.measure("done_per_second", done as f64 / OVERLOADED.as_secs_f64());
+    bench.measure("done_in_the_slowest_second", slowest_slice as f64);
+    bench.measure("turned_away", turned_away as f64);
+    bench.measure("refused_by_a_rule", get(&counts.refused) as f64);
     let other = std::mem::take(&mut *counts.other.lock().unwrap_or_else(PoisonError::into_inner));
     for (reason, times) in other {
-        bench.figure(&format!("ended_as_{reason}"), times as f64);
+        bench.measure(&format!("ended_as_{reason}"), times as f64);
     }
     let hints = get(&counts.without_hint) == 0;
     let detail =
         format!("{turned_away} calls turned away with a hint, {} without", get(&counts.without_hint));
     bench.check(Invariant::MemoryBounded, hints, detail);
-    bench.check(Invariant::Progress, done > 0, format!("{done} calls done while {asked} were asked for"));
+    bench.check(Invariant::Progress, done > 0, format!("{done} calls done while {sent} were asked for"));
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }

@@ -7,7 +7,7 @@
 use crate::bench::Bench;
 use crate::disk::volume::{self, Journal, PowerCut, Volume};
 use crate::drill::{Drill, Need};
-use crate::fate::{Fate, Look};
+use crate::fate::{Fate, NodeObserver};
 use crate::harness::plan::Plan;
 use okno_checks::invariants::Invariant;
 use rand::Rng;
@@ -92,7 +92,7 @@ pub(super) fn plan(bench: &mut Bench, mebibytes: u64, journal: Journal) -> (Plan
         plan = plan.data(*node, volume.path().join("data"));
     }
     let disks = Rc::new(Disks { volumes, _folder: folder });
-    bench.keep(Rc::clone(&disks));
+    bench.retain(Rc::clone(&disks));
     (plan, disks)
 }
 
@@ -104,7 +104,7 @@ pub(super) struct Canary {
 const CANARY_BYTES: usize = 64 * 1024;
 
 impl Canary {
-    fn sing(volume: &Volume) -> Self {
+    fn write(volume: &Volume) -> Self {
         let path = volume.path().join("canary");
         std::fs::write(&path, vec![0x5a; CANARY_BYTES]).expect("the volume is mounted");
         Self { path }
@@ -125,7 +125,7 @@ pub(super) async fn lose_power(
     how: PowerCut,
 ) -> Vec<Canary> {
     let volumes: Vec<&Volume> = nodes.iter().map(|node| disks.of(*node)).collect();
-    let canaries = volumes.iter().map(|volume| Canary::sing(volume)).collect();
+    let canaries = volumes.iter().map(|volume| Canary::write(volume)).collect();
     volume::cut_power_at_once(&volumes, how);
     if nodes.len() == bench.cluster().ids().len() {
         bench.cluster().kill_all();
@@ -170,14 +170,14 @@ async fn power_loss(bench: &mut Bench, journal: Journal, how: PowerCut) {
     let fault = bench.fault("every node loses its power");
     let canaries = lose_power(bench, &disks, &nodes, how).await;
     let wait = bench.options.wait;
-    bench.figure("power_off_s", wait.as_secs_f64());
+    bench.measure("power_off_s", wait.as_secs_f64());
     tokio::time::sleep(wait).await;
     bench.note("the power is back");
     let back = Instant::now();
     restore_power(bench, &disks, &nodes, &canaries);
-    bench.over(fault);
+    bench.fault_ended(fault);
     let resumed = bench.served_since(back, RESUMES_WITHIN).await;
-    bench.figure("resumed_after_power_ms", resumed.as_secs_f64() * 1000.0);
+    bench.measure("resumed_after_power_ms", resumed.as_secs_f64() * 1000.0);
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
@@ -193,13 +193,13 @@ async fn power_loss_one(bench: &mut Bench) {
         let canaries = lose_power(bench, &disks, &[node], PowerCut::EverythingUnsynced).await;
         let cut = Instant::now();
         let next = bench.served_since(cut, NEXT_WRITE_WITHIN).await;
-        bench.figure(
+        bench.measure(
             if leads { "next_write_ms" } else { "next_write_without_follower_ms" },
             next.as_secs_f64() * 1000.0,
         );
         bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
         restore_power(bench, &disks, &[node], &canaries);
-        bench.over(fault);
+        bench.fault_ended(fault);
         bench.redundant(fault, REDUNDANT_WITHIN).await;
     }
 }
@@ -221,18 +221,18 @@ async fn image_in_flight(bench: &mut Bench) {
     let copying = bench.acknowledged();
     let began = Instant::now();
     let copy = disk.copy_in_flight().await;
-    bench.figure("copying_ms", began.elapsed().as_secs_f64() * 1000.0);
-    bench.figure("writes_while_copying", (bench.acknowledged() - copying) as f64);
+    bench.measure("copying_ms", began.elapsed().as_secs_f64() * 1000.0);
+    bench.measure("writes_while_copying", (bench.acknowledged() - copying) as f64);
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     bench.cluster().kill(node);
     disk.replace_by(&copy).await;
     bench.injected("disks-replaced-by-a-copy-in-flight", 1);
-    let look = Look::begin(bench, node).await;
+    let observer = NodeObserver::begin(bench, node).await;
     bench.cluster().start_node(node);
-    let fate = look.fate(bench, DECIDES_WITHIN).await;
+    let fate = observer.fate(bench, DECIDES_WITHIN).await;
     bench.note(format!("node {node} {fate}"));
     bench.check(Invariant::StopsWhenWrong, fate.is_safe(), format!("on the copy node {node} {fate}"));
-    bench.over(fault);
+    bench.fault_ended(fault);
     let end = Instant::now();
     bench.served_since(end, NEXT_WRITE_WITHIN).await;
     if let Fate::Serves = fate {

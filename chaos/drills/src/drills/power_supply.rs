@@ -81,18 +81,18 @@ fn supply_of(node: u64) -> String {
 }
 
 /// Returns a node's `/readyz?verbose` output, which includes its alarms.
-async fn says(bench: &mut Bench, node: u64) -> String {
+async fn readiness(bench: &mut Bench, node: u64) -> String {
     let address = bench.cluster().entry(node).health;
     http::get(address, "/readyz?verbose").await.unwrap_or_default()
 }
 
-async fn until_said(bench: &mut Bench, node: u64, alarm: &str, stands: bool) -> Duration {
+async fn wait_alarm(bench: &mut Bench, node: u64, alarm: &str, active: bool) -> Duration {
     let began = Instant::now();
     let text = format!("alarm {alarm}");
-    let what = format!("{alarm} {} node {node}", if stands { "at" } else { "over at" });
+    let what = format!("{alarm} {} node {node}", if active { "at" } else { "over at" });
     eventually(&what, KNOWN_WITHIN, async || {
-        let said = says(bench, node).await;
-        if !said.is_empty() && said.contains(&text) == stands { Ok(()) } else { Err(said) }
+        let output = readiness(bench, node).await;
+        if !output.is_empty() && output.contains(&text) == active { Ok(()) } else { Err(output) }
     })
     .await;
     began.elapsed()
@@ -109,19 +109,19 @@ async fn on_battery(bench: &mut Bench) {
     let supplies = start(bench).await;
     let leader = bench.cluster().leader().await;
     let fault = bench.fault(format!("the supply of node {leader}, the leader, loses mains"));
-    supplies.say(&supply_of(leader), "OB DISCHRG", 95, 1_500);
-    let known = until_said(bench, leader, "ON_BATTERY", true).await;
+    supplies.set_status(&supply_of(leader), "OB DISCHRG", 95, 1_500);
+    let known = wait_alarm(bench, leader, "ON_BATTERY", true).await;
     bench.injected("mains-lost", 1);
-    bench.figure("alarm_after_ms", known.as_secs_f64() * 1000.0);
+    bench.measure("alarm_after_ms", known.as_secs_f64() * 1000.0);
     eventually("leadership on mains", KNOWN_WITHIN, async || {
         let now = bench.cluster().leader().await;
         if now == leader { Err(format!("node {now} still leads")) } else { Ok(()) }
     })
     .await;
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
-    supplies.say(&supply_of(leader), "OL CHRG", 90, 1_500);
-    until_said(bench, leader, "ON_BATTERY", false).await;
-    bench.over(fault);
+    supplies.set_status(&supply_of(leader), "OL CHRG", 90, 1_500);
+    wait_alarm(bench, leader, "ON_BATTERY", false).await;
+    bench.fault_ended(fault);
     bench.cluster().assert_running();
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
@@ -133,19 +133,19 @@ async fn flapping(bench: &mut Bench) {
     let fault = bench.fault(format!("mains of node {node} flaps"));
     let supply = supply_of(node);
     for round in 0..6 {
-        supplies.say(&supply, if round % 2 == 0 { "OB" } else { "OL OB" }, 80, 1_200);
+        supplies.set_status(&supply, if round % 2 == 0 { "OB" } else { "OL OB" }, 80, 1_200);
         if round == 0 {
-            until_said(bench, node, "ON_BATTERY", true).await;
+            wait_alarm(bench, node, "ON_BATTERY", true).await;
         }
         tokio::time::sleep(FLAP).await;
-        supplies.say(&supply, "OL", 400, -1);
+        supplies.set_status(&supply, "OL", 400, -1);
         tokio::time::sleep(FLAP).await;
         bench.injected("mains-lost", 1);
     }
-    until_said(bench, node, "UPS_UNRELIABLE", true).await;
-    supplies.say(&supply, "OL", 80, 1_200);
-    until_said(bench, node, "ON_BATTERY", false).await;
-    bench.over(fault);
+    wait_alarm(bench, node, "UPS_UNRELIABLE", true).await;
+    supplies.set_status(&supply, "OL", 80, 1_200);
+    wait_alarm(bench, node, "ON_BATTERY", false).await;
+    bench.fault_ended(fault);
     bench.cluster().assert_running();
     let log = bench.cluster().log(node);
     let raised = log.lines().filter(|line| line.contains("ON_BATTERY") && line.contains("severity")).count();
@@ -160,15 +160,15 @@ async fn low(bench: &mut Bench) {
     let leader = bench.cluster().leader().await;
     let fault = bench.fault("mains is lost everywhere; the leader's battery is low");
     for node in 1..=3 {
-        supplies.say(&supply_of(node), "OB", 70, 900);
+        supplies.set_status(&supply_of(node), "OB", 70, 900);
     }
-    until_said(bench, leader, "ON_BATTERY", true).await;
+    wait_alarm(bench, leader, "ON_BATTERY", true).await;
     bench.injected("mains-lost", 3);
-    supplies.say(&supply_of(leader), "OB LB", 8, 90);
+    supplies.set_status(&supply_of(leader), "OB LB", 8, 90);
     let began = Instant::now();
     leaves(bench, leader).await;
     bench.injected("low-batteries", 1);
-    bench.figure("left_after_ms", began.elapsed().as_secs_f64() * 1000.0);
+    bench.measure("left_after_ms", began.elapsed().as_secs_f64() * 1000.0);
     bench.cluster().assert_verified(leader);
     bench.served_since(began, NEXT_WRITE_WITHIN).await;
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
@@ -180,11 +180,11 @@ async fn low(bench: &mut Bench) {
         if log.contains("the start waits") { Ok(()) } else { Err("no word of it".to_owned()) }
     })
     .await;
-    assert!(says(bench, leader).await.is_empty(), "a node that waits for mains serves nothing");
+    assert!(readiness(bench, leader).await.is_empty(), "a node that waits for mains serves nothing");
 
     let next = bench.cluster().leader().await;
     bench.note(format!("node {next}: forced shutdown"));
-    supplies.say(&supply_of(next), "FSD OB LB", 5, 30);
+    supplies.set_status(&supply_of(next), "FSD OB LB", 5, 30);
     leaves(bench, next).await;
     bench.injected("forced-shutdowns", 1);
     bench.cluster().assert_verified(next);
@@ -192,12 +192,12 @@ async fn low(bench: &mut Bench) {
     bench.note("mains is back");
     let back = Instant::now();
     for node in 1..=3 {
-        supplies.say(&supply_of(node), "OL CHRG", 30, 600);
+        supplies.set_status(&supply_of(node), "OL CHRG", 30, 600);
     }
     bench.cluster().start_node(next);
-    bench.over(fault);
+    bench.fault_ended(fault);
     let resumed = bench.served_since(back, REDUNDANT_WITHIN).await;
-    bench.figure("resumed_after_power_ms", resumed.as_secs_f64() * 1000.0);
+    bench.measure("resumed_after_power_ms", resumed.as_secs_f64() * 1000.0);
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
@@ -209,23 +209,23 @@ async fn lost(bench: &mut Bench) {
     let (quiet, dark) = (others[0], others[1]);
     let fault = bench.fault(format!("the driver of node {quiet}'s supply hangs on mains"));
     supplies.silence(&supply_of(quiet));
-    until_said(bench, quiet, "UPS_UNREACHABLE", true).await;
+    wait_alarm(bench, quiet, "UPS_UNREACHABLE", true).await;
     bench.injected("supplies-lost-on-mains", 1);
     bench.note(format!("node {dark} runs on battery, then its supply is not heard"));
-    supplies.say(&supply_of(dark), "OB", 80, 1_200);
-    until_said(bench, dark, "ON_BATTERY", true).await;
+    supplies.set_status(&supply_of(dark), "OB", 80, 1_200);
+    wait_alarm(bench, dark, "ON_BATTERY", true).await;
     supplies.silence(&supply_of(dark));
     leaves(bench, dark).await;
     bench.injected("supplies-lost-on-battery", 1);
     bench.cluster().assert_verified(dark);
     bench.cluster().assert_running();
     bench.progress(GOES_ON_WRITES, NEXT_WRITE_WITHIN).await;
-    supplies.say(&supply_of(dark), "OL", 80, 1_200);
+    supplies.set_status(&supply_of(dark), "OL", 80, 1_200);
     for node in [quiet, dark] {
         supplies.wake(&supply_of(node));
     }
     bench.cluster().start_node(dark);
-    until_said(bench, quiet, "UPS_UNREACHABLE", false).await;
-    bench.over(fault);
+    wait_alarm(bench, quiet, "UPS_UNREACHABLE", false).await;
+    bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }

@@ -39,7 +39,7 @@ async fn leader_lost(bench: &mut Bench) {
     bench.injected("kill-leader", 1);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.cluster().start_node(leader);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 }
@@ -64,7 +64,7 @@ async fn kill_follower(bench: &mut Bench) {
     bench.injected("kill-follower", 1);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.progress(2 * SOME_WRITES, NEXT_WRITE_WITHIN).await;
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.cluster().start_node(follower);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     let now = bench.cluster().wait_ready().await;
@@ -97,7 +97,7 @@ async fn kill_all(bench: &mut Bench) {
         bench.cluster().start_node(nodes[(first + place) % nodes.len()]);
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.recovered(fault, RESTART_WITHIN).await;
     bench.redundant(fault, RESTART_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
@@ -128,7 +128,7 @@ async fn leader_paused(bench: &mut Bench) {
         let reference = format!("without it {round}");
         officer.add(&case, &reference).await.expect("a document is taken by the next leader");
         bench.cluster().resume(leader);
-        bench.over(fault);
+        bench.fault_ended(fault);
         let own = bench.cluster().desk_at(leader, "operator", crate::harness::people::OFFICER);
         let seen = own.case(&case).await.expect("the node answers again");
         let there = seen.documents.iter().any(|document| document.reference == reference);
@@ -167,11 +167,11 @@ async fn leader_flapping(bench: &mut Bench) {
         // A refused transfer (the target already leads, or is behind) has no effect.
         done += u64::from(admin.once(proto::TransferLeaderRequest { meta: None, to }).await.is_ok());
     }
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.injected("leader-transfer", done);
-    bench.figure("transfers_tried", tried as f64);
+    bench.measure("transfers_tried", tried as f64);
     let written = bench.acknowledged() - before;
-    bench.figure("writes_while_flapping", written as f64);
+    bench.measure("writes_while_flapping", written as f64);
     bench.check(Invariant::Progress, written > 0, format!("{written} writes during {done} transfers"));
     bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
@@ -197,7 +197,7 @@ async fn rolling_restart(bench: &mut Bench) {
         bench.injected("sigterm", 1);
         bench.recovered(fault, NEXT_WRITE_WITHIN).await;
         bench.cluster().start_node(node);
-        bench.over(fault);
+        bench.fault_ended(fault);
         bench.redundant(fault, REDUNDANT_WITHIN).await;
         bench.cluster().wait_ready().await;
     }
@@ -216,8 +216,8 @@ pub const CPU_STARVED: Drill = Drill {
 };
 
 const STARVED: Duration = Duration::from_secs(3);
-const STANDS: Duration = Duration::from_millis(90);
-const RUNS: Duration = Duration::from_millis(10);
+const PAUSED_FOR: Duration = Duration::from_millis(90);
+const RUNS_FOR: Duration = Duration::from_millis(10);
 
 async fn cpu_starved(bench: &mut Bench) {
     bench.injected("starved-slices", 0);
@@ -230,15 +230,15 @@ async fn cpu_starved(bench: &mut Bench) {
         let mut slices = 0;
         while fault.began.elapsed() < STARVED {
             bench.cluster().pause(node);
-            tokio::time::sleep(STANDS).await;
+            tokio::time::sleep(PAUSED_FOR).await;
             bench.cluster().resume(node);
-            tokio::time::sleep(RUNS).await;
+            tokio::time::sleep(RUNS_FOR).await;
             slices += 1;
         }
-        bench.over(fault);
+        bench.fault_ended(fault);
         bench.injected("starved-slices", slices);
         let written = bench.acknowledged() - before;
-        bench.figure(&format!("writes_while_node_{node}_starved"), written as f64);
+        bench.measure(&format!("writes_while_node_{node}_starved"), written as f64);
         bench.served_since(Instant::now(), NEXT_WRITE_WITHIN).await;
         bench.redundant(fault, REDUNDANT_WITHIN).await;
     }

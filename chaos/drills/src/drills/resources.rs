@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
 
 /// How long the limit is applied. In that time the node must either exit or tolerate it.
-const PRESSED_FOR: Duration = Duration::from_secs(8);
+const LIMITED_FOR: Duration = Duration::from_secs(8);
 
 pub const OUT_OF_DESCRIPTORS: Drill = Drill {
     name: "out-of-descriptors",
@@ -32,31 +32,31 @@ async fn out_of_descriptors(bench: &mut Bench) {
     let before = limits::limit(process, Resource::Descriptors).expect("its limits are readable");
     let fault = bench.fault(format!("node {node}, the leader, has no descriptor left"));
     limits::set_limit(process, Resource::Descriptors, has).expect("a limit can be lowered");
-    bench.figure("descriptors_max", has as f64);
+    bench.measure("descriptors_max", has as f64);
     let address = bench.cluster().entry(node).clients;
     // The kernel completes each connection, but the node has no descriptor to accept it.
-    let mut knocking = Vec::new();
+    let mut connections = Vec::new();
     let mut refused = 0;
-    while fault.began.elapsed() < PRESSED_FOR {
+    while fault.began.elapsed() < LIMITED_FOR {
         if let Ok(stream) = TcpStream::connect(address).await {
-            knocking.push(stream);
+            connections.push(stream);
         }
         if bench.cluster().has_ended(node) {
             break;
         }
-        refused = told(bench, node, &["Too many open files", "os error 24"]);
+        refused = count_in_log(bench, node, &["Too many open files", "os error 24"]);
         tokio::time::sleep(Duration::from_millis(50)).await;
-        if refused > 0 && fault.began.elapsed() > PRESSED_FOR / 2 {
+        if refused > 0 && fault.began.elapsed() > LIMITED_FOR / 2 {
             break;
         }
     }
-    let refused = refused.max(told(bench, node, &["Too many open files", "os error 24"]));
+    let refused = refused.max(count_in_log(bench, node, &["Too many open files", "os error 24"]));
     bench.injected("descriptor-refused", refused);
-    drop(knocking);
+    drop(connections);
     if !bench.cluster().has_ended(node) {
         limits::set_limit(process, Resource::Descriptors, before).expect("a limit can be put back");
     }
-    back(bench, node, fault).await;
+    recover(bench, node, fault).await;
 }
 
 pub const OUT_OF_MEMORY: Drill = Drill {
@@ -77,42 +77,42 @@ async fn out_of_memory(bench: &mut Bench) {
     let before = limits::limit(process, Resource::AddressSpace).expect("its limits are readable");
     let fault = bench.fault(format!("node {node}, the leader, gets no more memory"));
     limits::set_limit(process, Resource::AddressSpace, has).expect("a limit can be lowered");
-    bench.figure("address_space_mib", (has >> 20) as f64);
+    bench.measure("address_space_mib", (has >> 20) as f64);
     // New connections and the ongoing load both need more memory.
     let address = bench.cluster().entry(node).clients;
-    let mut knocking = Vec::new();
-    while fault.began.elapsed() < PRESSED_FOR && !bench.cluster().has_ended(node) {
+    let mut connections = Vec::new();
+    while fault.began.elapsed() < LIMITED_FOR && !bench.cluster().has_ended(node) {
         if let Ok(stream) = TcpStream::connect(address).await {
-            knocking.push(stream);
+            connections.push(stream);
         }
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
-    let refused = told(bench, node, &["memory allocation", "Cannot allocate memory", "os error 12"]);
-    bench.figure("allocations_refused_in_the_log", refused as f64);
+    let refused = count_in_log(bench, node, &["memory allocation", "Cannot allocate memory", "os error 12"]);
+    bench.measure("allocations_refused_in_the_log", refused as f64);
     // Whether an allocation fails depends on what the node has already reserved. The measurement above shows
     // it.
     bench.injected("memory-limit", 1);
-    drop(knocking);
+    drop(connections);
     if !bench.cluster().has_ended(node) {
         limits::set_limit(process, Resource::AddressSpace, before).expect("a limit can be put back");
     }
-    back(bench, node, fault).await;
+    recover(bench, node, fault).await;
 }
 
 /// Returns the highest number of occurrences of any of `texts` in a node's log.
-fn told(bench: &mut Bench, node: u64, texts: &[&str]) -> u64 {
+fn count_in_log(bench: &mut Bench, node: u64, texts: &[&str]) -> u64 {
     let log = bench.cluster().log(node);
     texts.iter().map(|text| log.matches(text).count() as u64).max().unwrap_or(0)
 }
 
 /// Checks that the service continues, and restarts the node if it exited.
-async fn back(bench: &mut Bench, node: u64, fault: Fault) {
+async fn recover(bench: &mut Bench, node: u64, fault: Fault) {
     let ended = bench.cluster().ended(node, Duration::ZERO).await;
     bench.note(match &ended {
         Some(status) => format!("node {node} has ended: {status}"),
         None => format!("node {node} has borne it"),
     });
-    bench.figure("ended_by_itself", f64::from(u8::from(ended.is_some())));
+    bench.measure("ended_by_itself", f64::from(u8::from(ended.is_some())));
     // Exiting is acceptable, but not with a success status.
     let clean = ended.is_some_and(|status| status.success());
     bench.check(Invariant::StopsWhenWrong, !clean, format!("node {node}: {ended:?}"));
@@ -121,7 +121,7 @@ async fn back(bench: &mut Bench, node: u64, fault: Fault) {
     if ended.is_some() {
         bench.cluster().start_node(node);
     }
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }

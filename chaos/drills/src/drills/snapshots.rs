@@ -3,7 +3,7 @@
 
 use crate::bench::Bench;
 use crate::drill::{Drill, Need};
-use crate::drills::membership::short;
+use crate::drills::membership::short_log_plan;
 use crate::drills::network;
 use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::eventually;
@@ -59,7 +59,7 @@ async fn outrun(bench: &mut Bench, node: u64) {
 
 async fn overtake(bench: &mut Bench, index: u64) {
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
-    bench.cluster().wait_cut(index, SENT_WITHIN).await;
+    bench.cluster().wait_truncated(index, SENT_WITHIN).await;
 }
 
 /// Waits until a node is receiving snapshot files, and returns their directory.
@@ -76,7 +76,7 @@ async fn incoming(bench: &mut Bench, node: u64) -> PathBuf {
 async fn installed(bench: &mut Bench, node: u64) {
     let cluster = bench.cluster();
     eventually("the copy is installed", INSTALLED_WITHIN, async || {
-        match cluster.shown(node, INSTALLED).await {
+        match cluster.metric(node, INSTALLED).await {
             Ok(count) if count >= 1.0 => Ok(()),
             other => Err(other),
         }
@@ -84,7 +84,7 @@ async fn installed(bench: &mut Bench, node: u64) {
     .await;
 }
 
-fn whole(bench: &mut Bench, node: u64, when: &str) {
+fn check_intact(bench: &mut Bench, node: u64, when: &str) {
     let verified = bench.cluster().verified(node);
     let text = format!("{when}: {}", verified.as_ref().err().map_or("whole", String::as_str));
     bench.check(Invariant::JournalWhole, verified.is_ok(), text);
@@ -95,8 +95,8 @@ async fn snapshot_cut(bench: &mut Bench) {
         bench.injected(kind, 0);
     }
     let nodes: Vec<u64> = (1..=3).collect();
-    bench.keep(Lab::new(&nodes));
-    let mut plan: Plan = short().setting("raft", "snapshot_bytes_per_second", SLOW);
+    bench.retain(Lab::new(&nodes));
+    let mut plan: Plan = short_log_plan().setting("raft", "snapshot_bytes_per_second", SLOW);
     for node in &nodes {
         plan = plan.host(*node, lab::address(*node).into()).launch(*node, Launch::by(Lab::prefix(*node)));
     }
@@ -110,11 +110,11 @@ async fn snapshot_cut(bench: &mut Bench) {
     bench.note("the receiver is killed on the way");
     bench.cluster().kill(node);
     bench.injected("receivers-killed", 1);
-    whole(bench, node, "after the receiver was killed");
+    check_intact(bench, node, "after the receiver was killed");
 
     bench.cluster().start_node(node);
     incoming(bench, node).await;
-    let leader = network::led(bench).await.0;
+    let leader = network::confirmed_leader(bench).await.0;
     bench.note(format!("node {leader}, the sender, is killed on the way"));
     bench.cluster().kill(leader);
     bench.injected("senders-killed", 1);
@@ -122,21 +122,21 @@ async fn snapshot_cut(bench: &mut Bench) {
     bench.cluster().start_node(leader);
     bench.served_since(Instant::now(), SENT_WITHIN).await;
 
-    let sender = network::led(bench).await.0;
-    if sender == node || bench.cluster().shown(node, INSTALLED).await != Ok(0.0) {
+    let sender = network::confirmed_leader(bench).await.0;
+    if sender == node || bench.cluster().metric(node, INSTALLED).await != Ok(0.0) {
         installed(bench, node).await;
         outrun(bench, node).await;
         bench.cluster().start_node(node);
     }
     incoming(bench, node).await;
-    let sender = network::led(bench).await.0;
+    let sender = network::confirmed_leader(bench).await.0;
     bench.note("nothing passes between sender and receiver");
     let rules = fault::between(sender, node, Fault::Drop);
     tokio::time::sleep(CUT_FOR).await;
     let caught = fault::heal(rules);
     bench.injected("packets-dropped", caught);
     installed(bench, node).await;
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
 
     let fault = bench.fault("a second copy at once");
@@ -144,7 +144,7 @@ async fn snapshot_cut(bench: &mut Bench) {
     bench.cluster().start_node(node);
     installed(bench, node).await;
     bench.injected("second-copies", 1);
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }
@@ -172,11 +172,11 @@ fn flip(bench: &mut Bench, folder: &Path, but: &str) -> Option<String> {
 async fn snapshot_damaged(bench: &mut Bench) {
     bench.injected("bytes-flipped-at-sender", 0);
     bench.injected("bytes-flipped-at-receiver", 0);
-    bench.start(short().setting("raft", "snapshot_bytes_per_second", SLOW)).await;
+    bench.start(short_log_plan().setting("raft", "snapshot_bytes_per_second", SLOW)).await;
     let node = bench.cluster().follower().await;
     let fault = bench.fault(format!("node {node} needs a copy, which is damaged on its way"));
     outrun(bench, node).await;
-    let leader = network::led(bench).await.0;
+    let leader = network::confirmed_leader(bench).await.0;
     let copies = bench.cluster().entry(leader).data.join("copies");
     bench.cluster().start_node(node);
     incoming(bench, node).await;
@@ -189,10 +189,10 @@ async fn snapshot_damaged(bench: &mut Bench) {
     let flipped = flip(bench, &place, "_").expect("something had come");
     bench.note(format!("at the receiver: {flipped}"));
     bench.injected("bytes-flipped-at-receiver", 1);
-    whole(bench, node, "with a damaged copy beside it");
+    check_intact(bench, node, "with a damaged copy beside it");
     bench.cluster().start_node(node);
     installed(bench, node).await;
-    bench.over(fault);
+    bench.fault_ended(fault);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     let log = bench.cluster().log(node);

@@ -7,7 +7,7 @@ use crate::drills::process::{NEXT_WRITE_WITHIN, REDUNDANT_WITHIN, SOME_WRITES};
 use crate::harness::desk::Desk;
 use crate::harness::plan::Plan;
 use crate::harness::rig::{ANSWERED_WITHIN, Rig};
-use crate::harness::smev::{self, Asked, LIES};
+use crate::harness::smev::{self, LIES, SmevRequest};
 use crate::harness::{channel, eventually};
 use okno_checks::invariants::Invariant;
 use rand::seq::SliceRandom;
@@ -46,28 +46,28 @@ async fn start(bench: &mut Bench) -> (Rig, Desk) {
     (rig, bench.cluster().officer())
 }
 
-async fn ask(officer: &Desk, asked: &mut Vec<Asked>, count: u32) {
-    for visitor in (asked.len() as u32..).take(count as usize) {
-        asked.push(Asked::charge(officer, visitor).await);
+async fn send_requests(officer: &Desk, requests: &mut Vec<SmevRequest>, count: u32) {
+    for visitor in (requests.len() as u32..).take(count as usize) {
+        requests.push(SmevRequest::charge(officer, visitor).await);
     }
 }
 
 /// Checks that every request got the genuine response and nothing else, that SMEV accepted each once, and
 /// that no genuine message is parked.
-async fn settle(bench: &mut Bench, rig: &Rig, officer: &Desk, asked: &[Asked]) {
-    let mut wrong = Vec::new();
-    for one in asked {
-        wrong.extend(one.truly_answered(officer).await.err());
+async fn settle(bench: &mut Bench, rig: &Rig, officer: &Desk, requests: &[SmevRequest]) {
+    let mut problems = Vec::new();
+    for one in requests {
+        problems.extend(one.check_answer(officer).await.err());
     }
     rig.drained().await;
-    for one in asked {
-        let letters = channel::exchanges(officer, &one.case).await.expect("a case is read").letters;
-        wrong.extend(letters.iter().map(|letter| format!("{one:?} has a letter: {}", letter.subject)));
+    for one in requests {
+        let inbound = channel::exchanges(officer, &one.case).await.expect("a case is read").letters;
+        problems.extend(inbound.iter().map(|letter| format!("{one:?} has a letter: {}", letter.subject)));
     }
-    wrong.extend(smev::parked_wrongly(rig, &bench.cluster().admin()).await);
+    problems.extend(smev::parked_wrongly(rig, &bench.cluster().admin()).await);
     let taken = rig.counts().await["requests"].clone();
-    let held = wrong.is_empty() && taken == asked.len();
-    let detail = format!("{} requests, {taken} taken by SMEV; amiss: {wrong:?}", asked.len());
+    let held = problems.is_empty() && taken == requests.len();
+    let detail = format!("{} requests, {taken} taken by SMEV; amiss: {problems:?}", requests.len());
     bench.check(Invariant::AnsweredOnce, held, detail);
 }
 
@@ -76,7 +76,7 @@ async fn state_lies(bench: &mut Bench) {
         bench.injected(kind, 0);
     }
     let (mut rig, officer) = start(bench).await;
-    let (mut asked, mut lies) = (Vec::new(), LIES);
+    let (mut requests, mut lies) = (Vec::new(), LIES);
     lies.shuffle(&mut bench.rng);
     let fault = bench.fault("the state lies, repeats and loses");
     for (what, on) in
@@ -89,18 +89,18 @@ async fn state_lies(bench: &mut Bench) {
         smev::order_lie(&rig, lie, "follows").await;
     }
     let half = LIES.len() as u32 / 2;
-    ask(&officer, &mut asked, half).await;
+    send_requests(&officer, &mut requests, half).await;
     rig.counted("delivered", half.into()).await;
     let leader = bench.cluster().leader().await;
     let killed = bench.fault(format!("the leader, node {leader}, and the connector are killed"));
     bench.cluster().kill(leader);
     rig.kill_connector();
     rig.start_connector();
-    ask(&officer, &mut asked, half + REQUESTS).await;
+    send_requests(&officer, &mut requests, half + REQUESTS).await;
     bench.recovered(killed, NEXT_WRITE_WITHIN).await;
     bench.cluster().start_node(leader);
     bench.redundant(killed, REDUNDANT_WITHIN).await;
-    bench.over(killed);
+    bench.fault_ended(killed);
     let admin = bench.cluster().admin();
     for lie in lies {
         let outcome = smev::refused(&rig, &admin, lie).await;
@@ -109,8 +109,8 @@ async fn state_lies(bench: &mut Bench) {
             outcome.as_ref().map_or_else(Clone::clone, |letter| format!("{}: {}", lie.0, letter.reason));
         bench.check(Invariant::Refused, outcome.is_ok(), detail);
     }
-    settle(bench, &rig, &officer, &asked).await;
-    bench.over(fault);
+    settle(bench, &rig, &officer, &requests).await;
+    bench.fault_ended(fault);
     let counts = rig.counts().await;
     bench.injected("lost-call", counts["lost"].as_u64().unwrap_or_default());
     let fetched = &counts["entity_fetched"];
@@ -121,17 +121,17 @@ async fn state_lies(bench: &mut Bench) {
 
 async fn signer_lost(bench: &mut Bench) {
     let (mut rig, officer) = start(bench).await;
-    let mut asked = Vec::new();
+    let mut requests = Vec::new();
     rig.order(json!({"do": "hold"})).await;
-    ask(&officer, &mut asked, REQUESTS).await;
+    send_requests(&officer, &mut requests, REQUESTS).await;
     rig.counted("requests", REQUESTS.into()).await;
 
     let fault = bench.fault("the signer is killed");
     rig.kill_signer();
     bench.injected("signer-killed", 1);
     rig.order(json!({"do": "release"})).await;
-    ask(&officer, &mut asked, REQUESTS).await;
-    let last = asked.last().expect("some were asked");
+    send_requests(&officer, &mut requests, REQUESTS).await;
+    let last = requests.last().expect("some were asked");
     let why = eventually("a word on why a request waits", ANSWERED_WITHIN, async || {
         let (request, _) = last.read(&officer).await;
         if request.summary.to_lowercase().contains("подпис") {
@@ -145,25 +145,25 @@ async fn signer_lost(bench: &mut Bench) {
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
     let counts = rig.counts().await;
     let mut still = counts["requests"] == REQUESTS && counts["accepted"] == 0 && counts["rejected"] == 0;
-    for one in &asked {
+    for one in &requests {
         still &= one.read(&officer).await.0.state == "sent";
     }
     bench.check(Invariant::StopsWhenWrong, still, format!("without a signer: {why}; SMEV counts {counts}"));
     rig.start_signer().await;
-    bench.over(fault);
+    bench.fault_ended(fault);
     let back = std::time::Instant::now();
-    settle(bench, &rig, &officer, &asked).await;
-    bench.figure("all_answered_after_ms", back.elapsed().as_secs_f64() * 1e3);
+    settle(bench, &rig, &officer, &requests).await;
+    bench.measure("all_answered_after_ms", back.elapsed().as_secs_f64() * 1e3);
 
     let fault = bench.fault("the signer hangs");
     rig.signal_signer(libc::SIGSTOP);
     bench.injected("signer-paused", 1);
-    ask(&officer, &mut asked, REQUESTS).await;
+    send_requests(&officer, &mut requests, REQUESTS).await;
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
     rig.signal_signer(libc::SIGCONT);
-    bench.over(fault);
-    settle(bench, &rig, &officer, &asked).await;
+    bench.fault_ended(fault);
+    settle(bench, &rig, &officer, &requests).await;
     let faults = &rig.counts().await["faults"];
     let unsigned = !faults["NoSignatureFound"].is_null() || !faults["SignatureIsInvalid"].is_null();
     bench.check(Invariant::StopsWhenWrong, !unsigned, format!("SMEV's faults: {faults}"));

@@ -6,7 +6,7 @@
 
 use crate::bench::Bench;
 use crate::drill::Drill;
-use crate::fate::{Fate, Look};
+use crate::fate::{Fate, NodeObserver};
 use crate::harness::cluster::sibling;
 use crate::harness::plan::{Launch, Plan};
 use okno_checks::invariants::Invariant;
@@ -38,16 +38,16 @@ async fn roll(bench: &mut Bench, binary: &Path, next: bool) {
         let fault = bench.fault(format!("node {node} gets {what} program"));
         let status = bench.cluster().terminate(node).await;
         assert!(status.success(), "SIGTERM is a clean end: node {node} ended with {status}");
-        put(bench, node, binary, next);
+        start_with(bench, node, binary, next);
         bench.injected("programs-changed", 1);
         bench.recovered(fault, NEXT_WRITE_WITHIN).await;
-        bench.over(fault);
+        bench.fault_ended(fault);
         bench.redundant(fault, REDUNDANT_WITHIN).await;
         bench.cluster().wait_ready().await;
     }
 }
 
-fn put(bench: &mut Bench, node: u64, binary: &Path, next: bool) {
+fn start_with(bench: &mut Bench, node: u64, binary: &Path, next: bool) {
     let launch = if next { Launch::default().env("OKNO_NEXT_RELEASE", "1") } else { Launch::default() };
     bench.cluster().set_binary(binary);
     bench.cluster().set_launch(node, launch);
@@ -72,15 +72,15 @@ async fn rolling_upgrade(bench: &mut Bench) {
     let fault =
         bench.fault(format!("node {node} gets the older program, which cannot read what is written now"));
     bench.cluster().terminate(node).await;
-    let look = Look::begin(bench, node).await;
-    put(bench, node, &older, false);
-    let fate = look.fate(bench, REFUSES_WITHIN).await;
-    let said = matches!(&fate, Fate::Quarantined { reason, .. } if reason.contains("feature level"));
-    bench.check(Invariant::StopsWhenWrong, said, format!("with the older program node {node} {fate}"));
-    bench.injected("programs-too-old", u64::from(said));
+    let observer = NodeObserver::begin(bench, node).await;
+    start_with(bench, node, &older, false);
+    let fate = observer.fate(bench, REFUSES_WITHIN).await;
+    let explained = matches!(&fate, Fate::Quarantined { reason, .. } if reason.contains("feature level"));
+    bench.check(Invariant::StopsWhenWrong, explained, format!("with the older program node {node} {fate}"));
+    bench.injected("programs-too-old", u64::from(explained));
     bench.cluster().terminate(node).await;
-    put(bench, node, &newer, true);
-    bench.over(fault);
+    start_with(bench, node, &newer, true);
+    bench.fault_ended(fault);
     bench.redundant(fault, REDUNDANT_WITHIN).await;
     bench.progress(SOME_WRITES, NEXT_WRITE_WITHIN).await;
 }

@@ -68,19 +68,20 @@ async fn lost(bench: &mut Bench, how: How) {
     bench.start(Plan::default()).await;
     let leader = bench.cluster().leader().await;
     let follower = bench.cluster().follower().await;
-    furnish(bench.cluster()).await;
+    set_up(bench.cluster()).await;
     let pairs = [CALLED, SERVED].map(|(_, workstation)| certificate(bench.cluster(), workstation));
     let hall = Hall::open(bench.cluster());
     let clerk = hall.clerk.clone();
     let nodes = if how == How::Killed { vec![follower] } else { vec![follower, leader] };
-    let stations = sit_down(bench.cluster(), &pairs, &nodes).await;
+    let stations = start_stations(bench.cluster(), &pairs, &nodes).await;
     for (window, _) in [CALLED, SERVED] {
-        window_is(&clerk, window, "its workstation is heard of", ATTACHED_WITHIN, |desk| desk.attached).await;
+        wait_window(&clerk, window, "its workstation is heard of", ATTACHED_WITHIN, |desk| desk.attached)
+            .await;
     }
     // Set up one called visitor, one being served, and a draft case.
     hall.progress(CALLS, MARKED_WITHIN).await;
-    let called = someone(&clerk, CALLED.0).await;
-    let served = someone(&clerk, SERVED.0).await;
+    let called = call_visitor(&clerk, CALLED.0).await;
+    let served = call_visitor(&clerk, SERVED.0).await;
     let served = clerk.begin(&served, SERVED.0).await.expect("the visitor has come");
     let draft = clerk.desk().open(1).await.expect("a case is opened");
 
@@ -106,10 +107,10 @@ async fn lost(bench: &mut Bench, how: How) {
     let mut back_at_ms = 0;
     for (window, _) in [SERVED, CALLED] {
         let left =
-            window_is(&clerk, window, "it is marked unattended", 2 * MARKED_WITHIN, |desk| desk.unattended)
+            wait_window(&clerk, window, "it is marked unattended", 2 * MARKED_WITHIN, |desk| desk.unattended)
                 .await;
         let took = fault.began.elapsed();
-        bench.figure(&format!("window_{window}_unattended_ms"), took.as_secs_f64() * 1e3);
+        bench.measure(&format!("window_{window}_unattended_ms"), took.as_secs_f64() * 1e3);
         let detail = format!("window {window} was marked unattended after {} ms", took.as_millis());
         bench.check(
             Invariant::WindowAttended,
@@ -121,7 +122,7 @@ async fn lost(bench: &mut Bench, how: How) {
     }
     // The called visitor returns to the queue automatically, the served one stays, and a colleague takes over
     // the draft.
-    window_is(&clerk, CALLED.0, "its visitor has gone back", GRACE + TIMER_WITHIN, |desk| {
+    wait_window(&clerk, CALLED.0, "its visitor has gone back", GRACE + TIMER_WITHIN, |desk| {
         desk.ticket.is_none()
     })
     .await;
@@ -143,33 +144,33 @@ async fn lost(bench: &mut Bench, how: How) {
     bench.check(Invariant::NeighboursUnharmed, slowest <= CALL_WITHIN, detail);
     bench.recovered(fault, NEXT_WRITE_WITHIN).await;
     if let (Some(before), Some(now)) = (before, resident(bench, follower)) {
-        bench.figure("node_grew_mib", (now.saturating_sub(before) >> 20) as f64);
+        bench.measure("node_grew_mib", (now.saturating_sub(before) >> 20) as f64);
     }
 
     // Killed workstations reattach at another node, and paused ones resume.
     let returned = Instant::now();
     let _stations = match how {
-        How::Killed => sit_down(bench.cluster(), &pairs, &[leader]).await,
+        How::Killed => start_stations(bench.cluster(), &pairs, &[leader]).await,
         How::Paused => {
             for station in &paused {
                 station.resume();
             }
             for station in &paused {
-                station.says("attached", ATTACHED_WITHIN).await;
+                station.wait_line("attached", ATTACHED_WITHIN).await;
             }
             paused
         }
     };
-    bench.over(fault);
+    bench.fault_ended(fault);
     let whole = |desk: &proto::Desk| desk.attached && !desk.unattended;
-    let free = window_is(&clerk, CALLED.0, "it is attended again", ATTACHED_WITHIN, whole).await;
-    let back = window_is(&clerk, SERVED.0, "it is attended again", ATTACHED_WITHIN, whole).await;
-    bench.figure("attended_again_ms", returned.elapsed().as_secs_f64() * 1e3);
+    let free = wait_window(&clerk, CALLED.0, "it is attended again", ATTACHED_WITHIN, whole).await;
+    let back = wait_window(&clerk, SERVED.0, "it is attended again", ATTACHED_WITHIN, whole).await;
+    bench.measure("attended_again_ms", returned.elapsed().as_secs_f64() * 1e3);
     let open = free.state() == proto::DeskState::Open && free.ticket.is_none();
     let same = back.ticket.as_ref().is_some_and(|ticket| name(ticket) == name(&served));
     bench.check(Invariant::WindowAttended, open && same, "both windows take up where they were");
     clerk.finish(&served, SERVED.0).await.expect("the visit ends");
-    let next = someone(&clerk, CALLED.0).await;
+    let next = call_visitor(&clerk, CALLED.0).await;
     clerk.begin(&next, CALLED.0).await.expect("the next visitor comes");
     clerk.finish(&next, CALLED.0).await.expect("and is served");
     bench.redundant(fault, REDUNDANT_WITHIN).await;
@@ -191,9 +192,9 @@ async fn lost(bench: &mut Bench, how: How) {
 }
 
 /// Configures the office's grace period, and adds a second window with a workstation and a colleague.
-async fn furnish(cluster: &Cluster) {
+async fn set_up(cluster: &Cluster) {
     let grace = u32::try_from(GRACE.as_secs()).expect("seconds");
-    queue::settle(cluster, |settings| settings.unattended_grace_seconds = Some(grace)).await;
+    queue::configure(cluster, |settings| settings.unattended_grace_seconds = Some(grace)).await;
     let admin = cluster.admin();
     let window = proto::Window {
         office: OFFICE.into(),
@@ -224,19 +225,19 @@ fn certificate(cluster: &Cluster, workstation: &str) -> Pair {
 }
 
 /// Starts the workstations and waits until they are attached.
-async fn sit_down(cluster: &Cluster, pairs: &[Pair; 2], nodes: &[u64]) -> Vec<StationProcess> {
+async fn start_stations(cluster: &Cluster, pairs: &[Pair; 2], nodes: &[u64]) -> Vec<StationProcess> {
     let mut stations = Vec::new();
     for ((_, workstation), pair) in [CALLED, SERVED].into_iter().zip(pairs) {
         let own = station::own("workstation");
         let station = StationProcess::start_as(own, cluster, pair, workstation, nodes);
-        station.says("attached", ATTACHED_WITHIN).await;
+        station.wait_line("attached", ATTACHED_WITHIN).await;
         stations.push(station);
     }
     stations
 }
 
 /// Waits until a window satisfies `wanted`.
-async fn window_is(
+async fn wait_window(
     clerk: &Clerk,
     window: &str,
     what: &str,
@@ -251,7 +252,7 @@ async fn window_is(
 }
 
 /// Calls the next visitor, retrying while the queue is empty.
-async fn someone(clerk: &Clerk, window: &str) -> proto::Ticket {
+async fn call_visitor(clerk: &Clerk, window: &str) -> proto::Ticket {
     eventually("somebody waits", ATTACHED_WITHIN, async || match clerk.call_next(window).await {
         Err(error) if error.reason() == "QUEUE_EMPTY" => Err(error.to_string()),
         called => Ok(called.expect("a visitor is called")),

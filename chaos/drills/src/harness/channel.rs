@@ -90,7 +90,7 @@ pub fn connector_at(cluster: &Cluster, node: u64, id: &str) -> Desk {
 
 // ---- Outbound requests of cases ----
 
-pub fn ask(case: &str, code: &str, body: &[u8]) -> proto::AskChannelsRequest {
+pub fn outbound_request(case: &str, code: &str, body: &[u8]) -> proto::AskChannelsRequest {
     proto::AskChannelsRequest {
         meta: None,
         case_id: case.into(),
@@ -121,14 +121,14 @@ pub fn body_of(case: &str) -> Vec<u8> {
 }
 
 /// Creates an accepted case and sends an outbound request from it. Returns the case id and the request body.
-pub async fn case_that_asks(
+pub async fn case_with_request(
     officer: &Desk,
     visitor: u32,
     code: &str,
 ) -> Result<(String, Vec<u8>), CallError> {
     let case = accepted_case(officer, visitor).await?;
     let body = body_of(&case);
-    officer.call(ask(&case, code, &body)).await?;
+    officer.call(outbound_request(&case, code, &body)).await?;
     Ok((case, body))
 }
 
@@ -136,22 +136,22 @@ pub async fn exchanges(officer: &Desk, case: &str) -> Result<proto::ListExchange
     officer.call(proto::ListExchangesRequest { case_id: case.into(), read: None }).await
 }
 
-pub async fn figures(admin: &Desk) -> Result<proto::ChannelFigures, CallError> {
+pub async fn stats(admin: &Desk) -> Result<proto::ChannelFigures, CallError> {
     let request = proto::ShowChannelRequest { channel: CHANNEL.into(), read: None };
     Ok(admin.call(request).await?.figures.expect("a channel has figures"))
 }
 
 /// Computes the expected response to a request: its body reversed.
-pub use crate::programs::connector::turned_round as answer_to;
+pub use crate::programs::connector::reversed as answer_to;
 
 // ---- A raw connector ----
 
-pub struct Raw {
+pub struct RawConnector {
     pub up: mpsc::Sender<proto::AttachConnectorRequest>,
     pub down: tonic::Streaming<proto::AttachConnectorResponse>,
 }
 
-impl Raw {
+impl RawConnector {
     /// Attaches to a node through the given client and grants delivery credit.
     pub async fn attach(desk: &Desk, instance: &str, credit: u32) -> Self {
         Self::try_attach(desk, instance, credit).await.expect("attached")
@@ -193,12 +193,12 @@ impl Raw {
             other => panic!("no welcome: {other:?}"),
         }
         if credit > 0 {
-            raw.say(Up::Credit(proto::ConnectorCredit { messages: credit, bytes: 0 })).await;
+            raw.send(Up::Credit(proto::ConnectorCredit { messages: credit, bytes: 0 })).await;
         }
         Ok(raw)
     }
 
-    pub async fn say(&self, message: Up) {
+    pub async fn send(&self, message: Up) {
         self.up.send(request(message)).await.expect("the stream is open");
     }
 
@@ -306,7 +306,7 @@ pub async fn pulled(desk: &Desk) -> proto::Delivery {
 
 /// Sends a verdict with a body of `bytes` bytes, bypassing the client library, which would reject it. Returns
 /// the node's error status.
-pub async fn say_too_much(
+pub async fn send_oversized(
     cluster: &Cluster,
     pair: &Pair,
     delivery: &proto::Delivery,

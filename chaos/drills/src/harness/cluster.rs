@@ -124,7 +124,7 @@ pub fn okno_of(other: Option<&Path>, arguments: &[&str]) -> Output {
 }
 
 /// Takes the host-wide cluster lock, for running nodes outside a [`Cluster`], such as those of `okno dev`.
-pub fn alone() -> File {
+pub fn exclusive_lock() -> File {
     one_at_a_time()
 }
 
@@ -164,7 +164,7 @@ pub struct Cluster {
     pub(super) founders: String,
     running: Arc<Mutex<BTreeMap<u64, u32>>>,
     _folder: cleanup::Guard,
-    _alone: File,
+    _lock: File,
 }
 
 impl Cluster {
@@ -190,7 +190,7 @@ impl Cluster {
 
     /// Like [`Cluster::prepare`], but follows the given plan.
     pub fn prepare_as(plan: &Plan) -> Self {
-        let alone = one_at_a_time();
+        let exclusive_lock = one_at_a_time();
         desk::set_ahead(Duration::ZERO);
         let directory = tempfile::Builder::new().prefix("okno-test-").tempdir().expect("a temporary folder");
         let own = directory.path().to_owned();
@@ -224,7 +224,7 @@ impl Cluster {
             founders: founders.join(","),
             running: Arc::default(),
             _folder: folder,
-            _alone: alone,
+            _lock: exclusive_lock,
         };
         cluster.admin_at =
             cluster.ids().into_iter().map(|id| (id, cluster.desk_at(id, "admin", "dev"))).collect();

@@ -83,10 +83,14 @@ impl Load {
 
     /// Waits until `count` more writes were acknowledged.
     pub async fn progress(&self, count: usize) {
-        let aim = self.ledger().writes.len() + count;
+        let target = self.ledger().writes.len() + count;
         crate::harness::eventually(&format!("{count} more writes"), Duration::from_secs(60), async || {
             let ledger = self.ledger();
-            if ledger.writes.len() >= aim { Ok(()) } else { Err(format!("{} of {aim}", ledger.writes.len())) }
+            if ledger.writes.len() >= target {
+                Ok(())
+            } else {
+                Err(format!("{} of {target}", ledger.writes.len()))
+            }
         })
         .await;
     }

@@ -20,7 +20,7 @@ const PORTS: std::ops::Range<u16> = 20_000..32_768;
 
 /// The result of a call of `oknoctl -o json`.
 #[derive(Debug)]
-pub struct Said {
+pub struct CtlOutput {
     pub code: i32,
     /// The last JSON value printed, or `Null` if there was none.
     pub answer: Value,
@@ -32,7 +32,7 @@ pub struct Said {
     pub took: Duration,
 }
 
-impl Said {
+impl CtlOutput {
     /// Asserts that the command succeeded and returns its result.
     #[track_caller]
     pub fn done(self) -> Value {
@@ -54,7 +54,7 @@ impl Said {
 }
 
 /// Runs `oknoctl` as the administrator of a cluster.
-pub async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Said {
+pub async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> CtlOutput {
     let began = Instant::now();
     // Run asynchronously, because a background load may share this thread.
     let output = tokio::process::Command::from(bare(&sibling("oknoctl")))
@@ -69,12 +69,12 @@ pub async fn oknoctl(cluster: &Cluster, arguments: &[&str]) -> Said {
     let error = String::from_utf8_lossy(&output.stderr).trim().to_owned();
     let answers: Vec<Value> =
         serde_json::Deserializer::from_slice(&output.stdout).into_iter().map_while(Result::ok).collect();
-    let told: Value = serde_json::from_str(&error).unwrap_or_default();
-    Said {
+    let parsed: Value = serde_json::from_str(&error).unwrap_or_default();
+    CtlOutput {
         code: output.status.code().unwrap_or(-1),
         answer: answers.last().cloned().unwrap_or_default(),
         answers,
-        reason: told["error"]["reason"].as_str().unwrap_or_default().to_owned(),
+        reason: parsed["error"]["reason"].as_str().unwrap_or_default().to_owned(),
         error,
         took: began.elapsed(),
     }
@@ -218,7 +218,7 @@ impl Cluster {
     }
 
     /// Removes a member through the current leader.
-    pub async fn remove_member(&self, node: u64) -> Said {
+    pub async fn remove_member(&self, node: u64) -> CtlOutput {
         oknoctl(self, &["member", "remove", &node.to_string()]).await
     }
 
@@ -237,10 +237,10 @@ impl Cluster {
 
     /// Waits until every running node has truncated its log past `index`, so that a node whose log ends there
     /// needs a snapshot.
-    pub async fn wait_cut(&self, index: u64, within: Duration) {
+    pub async fn wait_truncated(&self, index: u64, within: Duration) {
         eventually(&format!("the log is cut beyond {index}"), within, async || {
             for node in self.running() {
-                let first = self.shown(node, "okno_cluster_raft_log_first_index").await?;
+                let first = self.metric(node, "okno_cluster_raft_log_first_index").await?;
                 if first <= index as f64 + 1.0 {
                     return Err(format!("node {node}'s log begins at {first}"));
                 }
@@ -253,8 +253,8 @@ impl Cluster {
     /// Waits until a node's metrics show one installed snapshot since it started. The new state is visible
     /// slightly before it is counted.
     pub async fn wait_installed(&self, node: u64, within: Duration) {
-        let shown = || self.shown(node, "okno_cluster_snapshots_installed_total");
-        eventually(&format!("node {node} has installed a copy"), within, async || match shown().await {
+        let metric = || self.metric(node, "okno_cluster_snapshots_installed_total");
+        eventually(&format!("node {node} has installed a copy"), within, async || match metric().await {
             Ok(count) if (count - 1.0).abs() < f64::EPSILON => Ok(()),
             other => Err(other),
         })
@@ -268,7 +268,7 @@ impl Cluster {
     }
 
     /// Returns the value of a node's metric, summed over its labels.
-    pub async fn shown(&self, node: u64, name: &str) -> Result<f64, String> {
+    pub async fn metric(&self, node: u64, name: &str) -> Result<f64, String> {
         let answer =
             super::http::get(self.entry(node).health, "/metrics").await.map_err(|e| e.to_string())?;
         let of = |line: &str| {

@@ -34,24 +34,24 @@ use std::time::{Duration, Instant};
 pub const POLL: Duration = Duration::from_millis(20);
 
 /// Polls until the closure succeeds and returns its value. Panics with the last error after `within`.
-pub async fn eventually<T, E: Debug, F>(what: &str, within: Duration, ask: F) -> T
+pub async fn eventually<T, E: Debug, F>(what: &str, within: Duration, poll: F) -> T
 where
     F: AsyncFnMut() -> Result<T, E>,
 {
-    in_time(what, within, ask).await.unwrap_or_else(|objection| panic!("{objection}"))
+    in_time(what, within, poll).await.unwrap_or_else(|error| panic!("{error}"))
 }
 
 /// Like [`eventually`], but returns an error message on timeout instead of panicking.
-pub async fn in_time<T, E: Debug, F>(what: &str, within: Duration, mut ask: F) -> Result<T, String>
+pub async fn in_time<T, E: Debug, F>(what: &str, within: Duration, mut poll: F) -> Result<T, String>
 where
     F: AsyncFnMut() -> Result<T, E>,
 {
     let until = Instant::now() + within;
     loop {
-        match ask().await {
+        match poll().await {
             Ok(answer) => return Ok(answer),
-            Err(objection) if Instant::now() > until => {
-                return Err(format!("{what}: not within {within:?}: {objection:?}"));
+            Err(error) if Instant::now() > until => {
+                return Err(format!("{what}: not within {within:?}: {error:?}"));
             }
             Err(_) => tokio::time::sleep(POLL).await,
         }

@@ -108,5 +108,5 @@ pub fn snils(n: u32) -> String {
 }
 
 /// The ticket prefix of [`SERVICE`]. This and its suspension reasons below match the shipped catalogue.
-pub const SERVICE_LETTER: char = 'Н';
+pub const SERVICE_PREFIX: char = 'Н';
 pub const SERVICE_SUSPENSIONS: [&str; 2] = ["registrar", "applicant"];

@@ -61,7 +61,7 @@ impl Process {
     }
 
     /// Returns true once SIGSTOP has stopped every thread, so that no system call is still in progress.
-    pub fn stands_still(&self) -> bool {
+    pub fn is_stopped(&self) -> bool {
         let tasks = std::fs::read_dir(format!("/proc/{}/task", self.id()));
         let states = tasks.into_iter().flatten().map(|entry| {
             let stat = std::fs::read_to_string(entry.ok()?.path().join("stat")).ok()?;

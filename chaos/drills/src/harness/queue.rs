@@ -9,7 +9,7 @@ use std::time::Duration;
 const LEVEL_WITHIN: Duration = Duration::from_secs(30);
 
 /// Waits until a new cluster has automatically raised its feature level to that of its binary.
-pub async fn levelled(cluster: &Cluster) {
+pub async fn wait_level(cluster: &Cluster) {
     for node in cluster.ids() {
         eventually("the level of the program", LEVEL_WITHIN, async || {
             let status = cluster.status(node).await.map_err(|error| error.to_string())?;
@@ -25,8 +25,8 @@ pub async fn levelled(cluster: &Cluster) {
 }
 
 /// Waits for the feature level, then sets the quiet office's queue settings.
-pub async fn settle(cluster: &Cluster, change: impl FnOnce(&mut proto::QueueSettings)) {
-    levelled(cluster).await;
+pub async fn configure(cluster: &Cluster, change: impl FnOnce(&mut proto::QueueSettings)) {
+    wait_level(cluster).await;
     let mut settings =
         proto::QueueSettings { office: people::QUIET_OFFICE.into(), ..proto::QueueSettings::default() };
     change(&mut settings);

@@ -223,7 +223,7 @@ impl Drop for Rig {
 
 /// Waits for the newest feature level, then installs the channel and every shipped module.
 pub async fn install(cluster: &Cluster) {
-    queue::levelled(cluster).await;
+    queue::wait_level(cluster).await;
     let folders = std::fs::read_dir(modules()).expect("the shipped modules are there");
     let mut files: Vec<PathBuf> = folders.flatten().map(|entry| entry.path().join("module.toml")).collect();
     files.retain(|file| file.is_file());

@@ -30,12 +30,12 @@ pub const LIES: [(&str, &str, bool); 12] = [
 
 /// One outbound request of a case.
 #[derive(Debug, Clone)]
-pub struct Asked {
+pub struct SmevRequest {
     pub case: String,
     pub number: u32,
 }
 
-impl Asked {
+impl SmevRequest {
     /// Opens a new case and requests the charge under [`UIN`].
     pub async fn charge(officer: &Desk, visitor: u32) -> Self {
         let case = officer.open(visitor).await.expect("a case is opened");
@@ -47,9 +47,9 @@ impl Asked {
     pub async fn kind(officer: &Desk, case: &str, kind: &str, values: &[(&str, &str)]) -> Self {
         let values = values.iter().map(|(name, value)| ((*name).into(), (*value).into())).collect();
         let request = proto::KindRequest { kind: kind.into(), values, ..Default::default() };
-        let ask =
+        let call =
             proto::AskKindsRequest { case_id: case.into(), requests: vec![request], ..Default::default() };
-        let number = officer.call(ask).await.expect("the request is taken").requests[0];
+        let number = officer.call(call).await.expect("the request is taken").requests[0];
         Self { case: case.into(), number }
     }
 
@@ -74,9 +74,9 @@ impl Asked {
         .await
     }
 
-    /// Waits for a request made by [`Asked::charge`] to end. The error describes how its result differs from
+    /// Waits for a request made by [`SmevRequest::charge`] to end. The error describes how its result differs from
     /// the emulator's genuine response.
-    pub async fn truly_answered(&self, officer: &Desk) -> Result<(), String> {
+    pub async fn check_answer(&self, officer: &Desk) -> Result<(), String> {
         let (request, answer) = self.ended(officer).await;
         let charges = answer.iter().flat_map(|answer| &answer.charges);
         let found: Vec<_> =
@@ -122,23 +122,23 @@ pub async fn refused(
     admin: &Desk,
     (lie, reason, accepted): (&str, &str, bool),
 ) -> Result<proto::ParkedLetter, String> {
-    let (id, said) = acknowledged(rig, lie).await;
-    let mut letters = parked(admin).await;
-    letters.retain(|letter| letter.outside_id.contains(&id));
+    let (id, acked) = acknowledged(rig, lie).await;
+    let mut messages = parked(admin).await;
+    messages.retain(|letter| letter.outside_id.contains(&id));
     // A message redelivered before its Ack arrived is signed again, and may be parked twice.
-    match letters.first() {
-        Some(first) if said == accepted && letters.iter().all(|letter| letter.reason == reason) => {
+    match messages.first() {
+        Some(first) if acked == accepted && messages.iter().all(|letter| letter.reason == reason) => {
             Ok(first.clone())
         }
-        _ => Err(format!("{lie}: acknowledged with accepted={said}, parked as {letters:?}")),
+        _ => Err(format!("{lie}: acknowledged with accepted={acked}, parked as {messages:?}")),
     }
 }
 
 /// Returns the subjects of parked messages that are not among the emulator's false responses.
 pub async fn parked_wrongly(rig: &Rig, admin: &Desk) -> Vec<String> {
-    let (letters, deliveries) = (parked(admin).await, rig.delivered().await);
+    let (messages, deliveries) = (parked(admin).await, rig.delivered().await);
     let lies = deliveries.iter().filter(|one| !one["lie"].is_null());
     let ids: Vec<&str> = lies.filter_map(|one| one["id"].as_str()).collect();
-    let others = letters.into_iter().filter(|letter| !ids.iter().any(|id| letter.outside_id.contains(id)));
+    let others = messages.into_iter().filter(|letter| !ids.iter().any(|id| letter.outside_id.contains(id)));
     others.map(|letter| letter.subject).collect()
 }

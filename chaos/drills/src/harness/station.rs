@@ -21,43 +21,43 @@ const LINES_MAX: usize = 200_000;
 const STOPS_WITHIN: Duration = Duration::from_secs(10);
 
 /// A helper program that prints one line per action, with its captured output.
-pub struct Player {
+pub struct HelperProcess {
     process: Process,
-    heard: Arc<Heard>,
+    output: Arc<CapturedOutput>,
     /// The number of lines already consumed by waits.
     read: Cell<usize>,
 }
 
-impl Player {
+impl HelperProcess {
     pub fn start(mut command: Command) -> Self {
         command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
         let program = Path::new(command.get_program()).file_name().map(OsStr::to_owned).unwrap_or_default();
         let mut process = Process::start(command, &program.to_string_lossy()).expect("it can be started");
         let (out, errors) = process.take_output().expect("its output is a pipe");
         let pipes = [OwnedFd::from(out), OwnedFd::from(errors)].map(|pipe| Pipe::new(pipe.into()));
-        let heard = Arc::new(Heard { pipes, lines: Mutex::default() });
-        for pipe in 0..heard.pipes.len() {
-            let heard = Arc::clone(&heard);
-            std::thread::spawn(move || heard.listen(pipe));
+        let output = Arc::new(CapturedOutput { pipes, lines: Mutex::default() });
+        for pipe in 0..output.pipes.len() {
+            let output = Arc::clone(&output);
+            std::thread::spawn(move || output.listen(pipe));
         }
-        Self { process, heard, read: Cell::new(0) }
+        Self { process, output, read: Cell::new(0) }
     }
 
     /// Returns all output lines that start with `begins`, without that prefix.
-    pub fn said(&self, begins: &str) -> Vec<String> {
-        let lines = self.heard.lines();
+    pub fn lines_with(&self, begins: &str) -> Vec<String> {
+        let lines = self.output.lines();
         lines.iter().filter_map(|line| line.strip_prefix(begins)).map(|rest| rest.trim().to_owned()).collect()
     }
 
     /// Returns true if any output line contains all of `parts`.
-    pub fn has_said(&self, parts: &[&str]) -> bool {
-        let lines = self.heard.lines();
+    pub fn has_line(&self, parts: &[&str]) -> bool {
+        let lines = self.output.lines();
         lines.iter().any(|line| parts.iter().all(|part| line.contains(part)))
     }
 
     /// Consumes output up to the next line that starts with `begins`, and returns the rest of that line.
     fn next(&self, begins: &str) -> Option<String> {
-        let lines = self.heard.lines();
+        let lines = self.output.lines();
         let (place, rest) = lines
             .iter()
             .enumerate()
@@ -79,10 +79,10 @@ impl Player {
         }
     }
 
-    /// Like [`Player::wait_for`], but asynchronous.
-    pub async fn says(&self, begins: &str, within: Duration) -> String {
-        let heard = in_time("a line", within, async || self.next(begins).ok_or(begins)).await;
-        heard.unwrap_or_else(|objection| panic!("the program did not say it: {objection}"))
+    /// Like [`HelperProcess::wait_for`], but asynchronous.
+    pub async fn wait_line(&self, begins: &str, within: Duration) -> String {
+        let output = in_time("a line", within, async || self.next(begins).ok_or(begins)).await;
+        output.unwrap_or_else(|error| panic!("the program did not say it: {error}"))
     }
 
     /// Pauses the program with SIGSTOP, leaving its connections open and silent. On return, every thread has
@@ -90,11 +90,11 @@ impl Player {
     pub async fn pause(&self) {
         self.process.signal(libc::SIGSTOP);
         eventually("it stands still", STOPS_WITHIN, async || {
-            if self.process.stands_still() { Ok(()) } else { Err("a thread goes on") }
+            if self.process.is_stopped() { Ok(()) } else { Err("a thread goes on") }
         })
         .await;
-        for pipe in 0..self.heard.pipes.len() {
-            self.heard.take(pipe);
+        for pipe in 0..self.output.pipes.len() {
+            self.output.take(pipe);
         }
     }
 
@@ -114,7 +114,7 @@ impl Player {
 }
 
 /// A program's output pipes and the lines read from them.
-struct Heard {
+struct CapturedOutput {
     pipes: [Pipe; 2],
     lines: Mutex<Vec<String>>,
 }
@@ -127,7 +127,7 @@ struct Pipe {
     reading: Mutex<Vec<u8>>,
 }
 
-impl Heard {
+impl CapturedOutput {
     fn lines(&self) -> MutexGuard<'_, Vec<String>> {
         self.lines.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -146,7 +146,7 @@ impl Heard {
             match (&pipe.file).read(&mut bytes) {
                 Ok(0) => {
                     if !begun.is_empty() {
-                        self.keep(&std::mem::take(&mut *begun));
+                        self.push_line(&std::mem::take(&mut *begun));
                     }
                     return false;
                 }
@@ -155,7 +155,7 @@ impl Heard {
                     // Each piece but the last one ends a line.
                     begun.extend_from_slice(pieces.next().unwrap_or_default());
                     for piece in pieces {
-                        self.keep(&std::mem::replace(&mut *begun, piece.to_vec()));
+                        self.push_line(&std::mem::replace(&mut *begun, piece.to_vec()));
                     }
                 }
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return true,
@@ -165,7 +165,7 @@ impl Heard {
         }
     }
 
-    fn keep(&self, line: &[u8]) {
+    fn push_line(&self, line: &[u8]) {
         let mut lines = self.lines();
         if lines.len() < LINES_MAX {
             lines.push(String::from_utf8_lossy(line).into_owned());
@@ -187,10 +187,10 @@ impl Pipe {
     /// timeout.
     #[allow(unsafe_code)]
     fn readable(&self, within_ms: libc::c_int) -> bool {
-        let mut asked = libc::pollfd { fd: self.file.as_raw_fd(), events: libc::POLLIN, revents: 0 };
+        let mut poll_fd = libc::pollfd { fd: self.file.as_raw_fd(), events: libc::POLLIN, revents: 0 };
         loop {
             // SAFETY: the single pollfd outlives the call, and the descriptor is open as long as `self`.
-            let found = unsafe { libc::poll(&raw mut asked, 1, within_ms) };
+            let found = unsafe { libc::poll(&raw mut poll_fd, 1, within_ms) };
             if found >= 0 || std::io::Error::last_os_error().kind() != ErrorKind::Interrupted {
                 return found > 0;
             }
@@ -207,7 +207,7 @@ pub fn own(part: &str) -> Command {
 }
 
 /// Adds the arguments common to all roles: the cluster's name and the caller's TLS files.
-fn introduce(command: &mut Command, cluster: &Cluster, pair: &Pair) {
+fn add_client_args(command: &mut Command, cluster: &Cluster, pair: &Pair) {
     command.arg(&cluster.file.cluster).args([
         &cluster.file.authorities["clients"].certificate,
         &pair.certificate,
@@ -220,7 +220,7 @@ fn endpoints(cluster: &Cluster, nodes: &[u64]) -> Vec<String> {
 }
 
 /// A workstation running as a separate process.
-pub struct StationProcess(Player);
+pub struct StationProcess(HelperProcess);
 
 impl StationProcess {
     /// Starts a workstation, which attaches to the given nodes in turn. `program` is the test's
@@ -232,9 +232,9 @@ impl StationProcess {
 
     /// Like [`StationProcess::start`], but with the given command and certificate.
     pub fn start_as(mut command: Command, cluster: &Cluster, pair: &Pair, name: &str, nodes: &[u64]) -> Self {
-        introduce(&mut command, cluster, pair);
+        add_client_args(&mut command, cluster, pair);
         command.arg(name).args(endpoints(cluster, nodes));
-        Self(Player::start(command))
+        Self(HelperProcess::start(command))
     }
 
     pub fn kill(self) {
@@ -243,9 +243,9 @@ impl StationProcess {
 }
 
 impl std::ops::Deref for StationProcess {
-    type Target = Player;
+    type Target = HelperProcess;
 
-    fn deref(&self) -> &Player {
+    fn deref(&self) -> &HelperProcess {
         &self.0
     }
 }
@@ -265,11 +265,11 @@ pub fn connector(cluster: &Cluster, pair: &Pair, works: Duration, nodes: &[u64])
 }
 
 /// Starts a connector as a child of the drill. Its captured output includes the SDK's log.
-pub fn start_connector(arguments: &[String]) -> Player {
+pub fn start_connector(arguments: &[String]) -> HelperProcess {
     let (program, rest) = arguments.split_first().expect("a command has a program");
     let mut command = bare(Path::new(program));
     command.args(rest).env("RUST_LOG", "okno_connectors=info").env("NO_COLOR", "1");
-    Player::start(command)
+    HelperProcess::start(command)
 }
 
 #[cfg(test)]
@@ -282,17 +282,17 @@ mod tests {
     async fn what_was_said_before_a_pause_is_heard_when_it_returns() {
         let mut command = Command::new("sh");
         command.args(["-c", "n=0; while :; do n=$((n+1)); echo said $n; echo told $n >&2; done"]);
-        let player = Player::start(command);
+        let player = HelperProcess::start(command);
         for round in 1..=20 {
-            player.says("said ", STOPS_WITHIN).await;
+            player.wait_line("said ", STOPS_WITHIN).await;
             player.pause().await;
-            let heard = (player.said("said "), player.said("told "));
-            for pipe in &player.heard.pipes {
+            let output = (player.lines_with("said "), player.lines_with("told "));
+            for pipe in &player.output.pipes {
                 assert!(!pipe.readable(0), "round {round}: something was left in the pipe");
             }
-            assert_eq!(heard, (player.said("said "), player.said("told ")), "round {round}");
-            let last: usize = heard.0.last().expect("it has spoken").parse().expect("a number");
-            assert_eq!(heard.0.len(), last, "round {round}: every line, whole");
+            assert_eq!(output, (player.lines_with("said "), player.lines_with("told ")), "round {round}");
+            let last: usize = output.0.last().expect("it has spoken").parse().expect("a number");
+            assert_eq!(output.0.len(), last, "round {round}: every line, whole");
             player.resume();
         }
         player.kill();

@@ -72,7 +72,7 @@ impl Supplies {
         }
         let mut supplies = Self { server: None, drivers: BTreeMap::new(), port, folder };
         for name in names {
-            supplies.say(name, "OL", 100, 1_800);
+            supplies.set_status(name, "OL", 100, 1_800);
             supplies.start_driver(name);
         }
         // The server connects only to drivers whose sockets exist.
@@ -121,7 +121,7 @@ impl Supplies {
     }
 
     /// Sets the status that a supply reports. Its driver polls every second.
-    pub fn say(&self, name: &str, status: &str, charge: i32, runtime_s: i32) {
+    pub fn set_status(&self, name: &str, status: &str, charge: i32, runtime_s: i32) {
         let text = format!("ups.status: {status}\nbattery.charge: {charge}\nbattery.runtime: {runtime_s}\n");
         let (new, file) = (self.path(&format!("{name}.new")), self.path(&format!("{name}.dev")));
         std::fs::write(&new, text).expect("our own folder");
@@ -136,10 +136,10 @@ impl Supplies {
     }
 
     /// Sends a NUT protocol query to `upsd` and returns the first line of the response.
-    pub fn ask(&self, question: &str) -> String {
+    pub fn query(&self, request: &str) -> String {
         let exchange = || {
             let mut server = TcpStream::connect(("127.0.0.1", self.port))?;
-            writeln!(server, "{question}")?;
+            writeln!(server, "{request}")?;
             let mut line = String::new();
             BufReader::new(server).read_line(&mut line)?;
             Ok(line.trim_end().to_owned())

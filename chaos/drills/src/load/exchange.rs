@@ -19,25 +19,25 @@ use tokio::task::JoinHandle;
 /// The first visitor number of this load, far from those of the other loads.
 const VISITORS_FROM: u32 = 500_000;
 /// The interval at which a requester polls for its response.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_EVERY: Duration = Duration::from_millis(100);
 /// The time within which a response must arrive, whatever happens to the connectors.
 const ANSWERED_WITHIN: Duration = Duration::from_secs(60);
 
 /// The maximum number of problems reported per invariant.
-const TOLD_MAX: usize = 4;
+const REPORTED_MAX: usize = 4;
 
 /// A case's outbound request, with the expected response and its timing.
 #[derive(Debug, Clone)]
-struct Asked {
+struct SentRequest {
     sent: Vec<u8>,
     expects: Vec<u8>,
-    asked: Instant,
+    request_info: Instant,
     answered: Option<Duration>,
 }
 
 #[derive(Debug, Default)]
 struct Ledger {
-    cases: BTreeMap<String, Asked>,
+    cases: BTreeMap<String, SentRequest>,
     faults: Vec<String>,
 }
 
@@ -48,7 +48,7 @@ fn locked(ledger: &Shared) -> MutexGuard<'_, Ledger> {
 }
 
 /// A group of simulated officers who send requests to the channel.
-pub struct Askers {
+pub struct Requesters {
     officer: Desk,
     ledger: Shared,
     visitors: Arc<AtomicU32>,
@@ -56,7 +56,7 @@ pub struct Askers {
     tasks: Vec<JoinHandle<()>>,
 }
 
-impl Askers {
+impl Requesters {
     /// Creates the group with no requesters running. The channel must be installed.
     pub fn new(cluster: &Cluster) -> Self {
         Self {
@@ -75,7 +75,7 @@ impl Askers {
             let (visitors, stop) = (Arc::clone(&self.visitors), Arc::clone(&self.stop));
             self.tasks.push(tokio::spawn(async move {
                 while !stop.load(Ordering::Relaxed) {
-                    if let Err(problem) = ask_and_wait(&officer, &ledger, &visitors).await {
+                    if let Err(problem) = request_and_wait(&officer, &ledger, &visitors).await {
                         locked(&ledger).faults.push(problem);
                     }
                 }
@@ -85,16 +85,19 @@ impl Askers {
 
     /// Sends one request from a new case, and returns the case id and body. `expects` computes the required
     /// response from the body.
-    pub async fn ask(&self, expects: impl Fn(&[u8]) -> Vec<u8>) -> (String, Vec<u8>) {
-        let asked = ask(&self.officer, &self.ledger, &self.visitors, expects).await;
-        asked.expect("a case asks the channel")
+    pub async fn send_request(&self, expects: impl Fn(&[u8]) -> Vec<u8>) -> (String, Vec<u8>) {
+        let request_info = send_request(&self.officer, &self.ledger, &self.visitors, expects).await;
+        request_info.expect("a case asks the channel")
     }
 
     /// Returns the number of answered requests sent after `moment`, and their longest wait.
     pub fn answered_since(&self, moment: Instant) -> (usize, Duration) {
         let ledger = locked(&self.ledger);
-        let waits =
-            ledger.cases.values().filter(|asked| asked.asked > moment).filter_map(|asked| asked.answered);
+        let waits = ledger
+            .cases
+            .values()
+            .filter(|request_info| request_info.request_info > moment)
+            .filter_map(|request_info| request_info.answered);
         waits.fold((0, Duration::ZERO), |(count, longest), wait| (count + 1, longest.max(wait)))
     }
 
@@ -117,9 +120,14 @@ impl Askers {
         let ledger = std::mem::take(&mut *locked(&self.ledger));
         let mut findings = Findings {
             requests: ledger.cases.len(),
-            longest: ledger.cases.values().filter_map(|asked| asked.answered).max().unwrap_or_default(),
+            longest: ledger
+                .cases
+                .values()
+                .filter_map(|request_info| request_info.answered)
+                .max()
+                .unwrap_or_default(),
             unanswered: ledger.faults,
-            wrong: Vec::new(),
+            mismatched: Vec::new(),
         };
         let until = Instant::now() + ANSWERED_WITHIN;
         for case in ledger.cases.keys() {
@@ -128,9 +136,9 @@ impl Askers {
         }
         for node in cluster.running() {
             let desk = cluster.desk_at(node, "operator", people::OFFICER);
-            for (case, asked) in &ledger.cases {
-                if let Err(problem) = look(&desk, case, asked).await {
-                    findings.wrong.push(format!("node {node}: case {case}: {problem}"));
+            for (case, request_info) in &ledger.cases {
+                if let Err(problem) = verify_case(&desk, case, request_info).await {
+                    findings.mismatched.push(format!("node {node}: case {case}: {problem}"));
                 }
             }
         }
@@ -139,7 +147,7 @@ impl Askers {
     }
 }
 
-impl Drop for Askers {
+impl Drop for Requesters {
     fn drop(&mut self) {
         for task in &self.tasks {
             task.abort();
@@ -154,44 +162,44 @@ pub struct Findings {
     pub longest: Duration,
     pub unanswered: Vec<String>,
     /// Descriptions of responses that went to the wrong case, have the wrong content, or are duplicated.
-    pub wrong: Vec<String>,
+    pub mismatched: Vec<String>,
 }
 
 impl Findings {
     /// Records on the bench whether every request was answered once, to its own case, byte for byte.
-    pub fn enter(&self, bench: &mut Bench) {
-        let told =
-            |problems: &[String]| problems.iter().take(TOLD_MAX).cloned().collect::<Vec<_>>().join("; ");
+    pub fn record(&self, bench: &mut Bench) {
+        let summarise =
+            |problems: &[String]| problems.iter().take(REPORTED_MAX).cloned().collect::<Vec<_>>().join("; ");
         let fine = format!("{} requests, {} ms at most", self.requests, self.longest.as_millis());
-        let detail = if self.unanswered.is_empty() { fine } else { told(&self.unanswered) };
-        let asked = self.requests > 0;
-        bench.check(Invariant::AnsweredOnce, asked && self.unanswered.is_empty(), detail);
+        let detail = if self.unanswered.is_empty() { fine } else { summarise(&self.unanswered) };
+        let request_info = self.requests > 0;
+        bench.check(Invariant::AnsweredOnce, request_info && self.unanswered.is_empty(), detail);
         let fine = format!("{} answers, each its own case's, on every node", self.requests);
-        let detail = if self.wrong.is_empty() { fine } else { told(&self.wrong) };
-        bench.check(Invariant::BodiesKept, self.wrong.is_empty(), detail);
-        bench.figure("channel_requests", self.requests as f64);
-        bench.figure("channel_answer_max_ms", self.longest.as_secs_f64() * 1e3);
+        let detail = if self.mismatched.is_empty() { fine } else { summarise(&self.mismatched) };
+        bench.check(Invariant::BodiesKept, self.mismatched.is_empty(), detail);
+        bench.measure("channel_requests", self.requests as f64);
+        bench.measure("channel_answer_max_ms", self.longest.as_secs_f64() * 1e3);
     }
 
     /// Checks the channel's own statistics: every request must have ended once, with no message left.
     async fn count(&mut self, cluster: &Cluster) {
-        let figures = match channel::figures(&cluster.admin()).await {
-            Ok(figures) => figures,
+        let stats = match channel::stats(&cluster.admin()).await {
+            Ok(stats) => stats,
             Err(error) => {
                 self.unanswered.push(format!("the channel does not tell its figures: {error}"));
                 return;
             }
         };
-        if (figures.live, figures.dead) != (0, 0) {
-            self.unanswered.push(format!("{} messages are left, {} dead", figures.live, figures.dead));
+        if (stats.live, stats.dead) != (0, 0) {
+            self.unanswered.push(format!("{} messages are left, {} dead", stats.live, stats.dead));
         }
-        if figures.ended_total != self.requests as u64 {
-            self.wrong.push(format!("{} requests, {} of them ended", self.requests, figures.ended_total));
+        if stats.ended_total != self.requests as u64 {
+            self.mismatched.push(format!("{} requests, {} of them ended", self.requests, stats.ended_total));
         }
     }
 }
 
-async fn ask(
+async fn send_request(
     officer: &Desk,
     ledger: &Shared,
     visitors: &AtomicU32,
@@ -203,17 +211,18 @@ async fn ask(
     let sent = channel::body_of(&case);
     let expects = expects(&sent);
     // Record the request before the call, so that it is checked even if the call's response is lost.
-    let asked = Asked { sent: sent.clone(), expects, asked: Instant::now(), answered: None };
-    locked(ledger).cases.insert(case.clone(), asked);
-    officer.call(channel::ask(&case, "extract", &sent)).await.map_err(problem)?;
+    let request_info =
+        SentRequest { sent: sent.clone(), expects, request_info: Instant::now(), answered: None };
+    locked(ledger).cases.insert(case.clone(), request_info);
+    officer.call(channel::outbound_request(&case, "extract", &sent)).await.map_err(problem)?;
     Ok((case, sent))
 }
 
-async fn ask_and_wait(officer: &Desk, ledger: &Shared, visitors: &AtomicU32) -> Result<(), String> {
-    let (case, _) = ask(officer, ledger, visitors, channel::answer_to).await?;
+async fn request_and_wait(officer: &Desk, ledger: &Shared, visitors: &AtomicU32) -> Result<(), String> {
+    let (case, _) = send_request(officer, ledger, visitors, channel::answer_to).await?;
     answered(officer, &case, ANSWERED_WITHIN).await?;
-    if let Some(asked) = locked(ledger).cases.get_mut(&case) {
-        asked.answered = Some(asked.asked.elapsed());
+    if let Some(request_info) = locked(ledger).cases.get_mut(&case) {
+        request_info.answered = Some(request_info.request_info.elapsed());
     }
     Ok(())
 }
@@ -227,14 +236,14 @@ async fn answered(officer: &Desk, case: &str, within: Duration) -> Result<(), St
         let states: Vec<&str> = found.exchanges.iter().map(|exchange| exchange.state.as_str()).collect();
         match states[..] {
             ["answered"] => return Ok(()),
-            ["sent"] if Instant::now() < until => tokio::time::sleep(LOOK_EVERY).await,
+            ["sent"] if Instant::now() < until => tokio::time::sleep(POLL_EVERY).await,
             _ => return Err(format!("case {case}: its requests are {states:?} after {within:?}")),
         }
     }
 }
 
 /// Verifies one case's request and response in a node's own store.
-async fn look(desk: &Desk, case: &str, asked: &Asked) -> Result<(), String> {
+async fn verify_case(desk: &Desk, case: &str, request_info: &SentRequest) -> Result<(), String> {
     let found = in_time("the answer arrives at the node", CATCH_UP_WITHIN, async || {
         let request = proto::ListExchangesRequest { case_id: case.into(), read: desk::local() };
         let found = desk.call(request).await.map_err(|error| error.to_string())?;
@@ -249,9 +258,10 @@ async fn look(desk: &Desk, case: &str, asked: &Asked) -> Result<(), String> {
     if exchange.message_id != format!("{case}.1") || !found.letters.is_empty() {
         return Err(format!("{} and {} letters", exchange.message_id, found.letters.len()));
     }
-    for (which, reference, expected) in
-        [("sent", &exchange.sent, &asked.sent), ("received", &exchange.received, &asked.expects)]
-    {
+    for (which, reference, expected) in [
+        ("sent", &exchange.sent, &request_info.sent),
+        ("received", &exchange.received, &request_info.expects),
+    ] {
         let request = proto::GetMessageBodyRequest {
             case_id: case.into(),
             body: reference.clone(),

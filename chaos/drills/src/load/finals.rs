@@ -103,7 +103,7 @@ async fn queues(auditor: &Desk) -> Result<BTreeMap<String, QueueSeen>, CallError
 pub fn setting(began: Instant) -> Setting {
     let service = Service {
         active: true,
-        letter: people::SERVICE_LETTER,
+        letter: people::SERVICE_PREFIX,
         suspensions: BTreeSet::from(people::SERVICE_SUSPENSIONS.map(str::to_owned)),
         storage: true,
     };

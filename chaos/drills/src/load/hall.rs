@@ -30,12 +30,12 @@ const VISIT: Duration = Duration::from_millis(500);
 const EMPTY_WITHIN: Duration = Duration::from_secs(60);
 const PAGE: u32 = 500;
 /// The maximum number of problems reported per invariant.
-const TOLD_MAX: usize = 4;
+const REPORTED_MAX: usize = 4;
 
 /// A ticket's day and number, which identify it within its office.
-pub type Name = (String, String);
+pub type TicketKey = (String, String);
 
-pub fn name(ticket: &proto::Ticket) -> Name {
+pub fn name(ticket: &proto::Ticket) -> TicketKey {
     (ticket.day.clone(), ticket.number.clone())
 }
 
@@ -43,11 +43,11 @@ pub fn name(ticket: &proto::Ticket) -> Name {
 #[derive(Debug, Default)]
 pub struct Ledger {
     /// The number of times that each ticket was issued.
-    pub taken: BTreeMap<Name, u32>,
+    pub taken: BTreeMap<TicketKey, u32>,
     /// The number of times that each ticket was acknowledged as finished.
-    pub finished: BTreeMap<Name, u32>,
+    pub finished: BTreeMap<TicketKey, u32>,
     /// Each call of a visitor: the ticket, the window and the start time.
-    pub called: Vec<(Name, String, Instant)>,
+    pub called: Vec<(TicketKey, String, Instant)>,
     /// The longest duration of any call, including retries.
     pub slowest: Duration,
     pub index_highest: u64,
@@ -216,7 +216,7 @@ impl Hall {
             }
         }
         let ledger = std::mem::take(&mut *locked(&self.clerk.ledger));
-        look(cluster, ledger).await
+        verify(cluster, ledger).await
     }
 }
 
@@ -271,16 +271,20 @@ impl Findings {
             (Invariant::TicketOnce, &self.twice),
             (Invariant::NumbersUnique, &self.numbers),
         ] {
-            let told: Vec<&str> = problems.iter().take(TOLD_MAX).map(String::as_str).collect();
+            let reported: Vec<&str> = problems.iter().take(REPORTED_MAX).map(String::as_str).collect();
             let held = problems.is_empty() && self.tickets > 0;
-            bench.check(invariant, held, if problems.is_empty() { fine.clone() } else { told.join("; ") });
+            bench.check(
+                invariant,
+                held,
+                if problems.is_empty() { fine.clone() } else { reported.join("; ") },
+            );
         }
-        bench.figure("hall_tickets", self.tickets as f64);
-        bench.figure("hall_call_max_ms", self.slowest.as_secs_f64() * 1e3);
+        bench.measure("hall_tickets", self.tickets as f64);
+        bench.measure("hall_call_max_ms", self.slowest.as_secs_f64() * 1e3);
     }
 }
 
-async fn look(cluster: &Cluster, ledger: Ledger) -> Findings {
+async fn verify(cluster: &Cluster, ledger: Ledger) -> Findings {
     let mut lost = ledger.faults;
     let mut twice = Vec::new();
     let given_twice = ledger.taken.iter().filter(|(_, times)| **times > 1);
@@ -302,7 +306,7 @@ async fn look(cluster: &Cluster, ledger: Ledger) -> Findings {
                         numbers.push(format!("node {node} lists {:?} twice", name(ticket)));
                     }
                 }
-                lost.extend(against(node, &seen, &ledger.taken, &ledger.finished));
+                lost.extend(compare_tickets(node, &seen, &ledger.taken, &ledger.finished));
             }
             Err(error) => lost.push(format!("node {node} does not list its tickets: {error}")),
         }
@@ -314,10 +318,10 @@ async fn look(cluster: &Cluster, ledger: Ledger) -> Findings {
             Journal::default()
         }
     };
-    let told = journal.check();
-    twice.extend(told.twice);
-    numbers.extend(told.numbers);
-    let registered: BTreeSet<&Name> = journal.registered().collect();
+    let reported = journal.check();
+    twice.extend(reported.twice);
+    numbers.extend(reported.numbers);
+    let registered: BTreeSet<&TicketKey> = journal.registered().collect();
     for name in ledger.taken.keys().filter(|name| !registered.contains(name)) {
         lost.push(format!("the journal knows nothing of {name:?}"));
     }
@@ -328,11 +332,11 @@ async fn look(cluster: &Cluster, ledger: Ledger) -> Findings {
 }
 
 /// Compares one node's tickets with the ledger. Every ticket must be finished by now.
-fn against(
+fn compare_tickets(
     node: u64,
-    seen: &BTreeMap<Name, proto::TicketState>,
-    taken: &BTreeMap<Name, u32>,
-    finished: &BTreeMap<Name, u32>,
+    seen: &BTreeMap<TicketKey, proto::TicketState>,
+    taken: &BTreeMap<TicketKey, u32>,
+    finished: &BTreeMap<TicketKey, u32>,
 ) -> Vec<String> {
     let mut lost = Vec::new();
     for name in taken.keys() {
@@ -378,11 +382,11 @@ mod tests {
     use super::*;
     use proto::TicketState::{Finished, Waiting};
 
-    fn names(numbers: &[&str]) -> BTreeMap<Name, u32> {
+    fn names(numbers: &[&str]) -> BTreeMap<TicketKey, u32> {
         numbers.iter().map(|number| (("2026-11-22".to_owned(), (*number).to_owned()), 1)).collect()
     }
 
-    fn seen(states: &[(&str, proto::TicketState)]) -> BTreeMap<Name, proto::TicketState> {
+    fn seen(states: &[(&str, proto::TicketState)]) -> BTreeMap<TicketKey, proto::TicketState> {
         states
             .iter()
             .map(|(number, state)| (("2026-11-22".to_owned(), (*number).to_owned()), *state))
@@ -393,14 +397,14 @@ mod tests {
     fn what_is_missing_unserved_or_unasked_is_named() {
         let taken = names(&["А001", "А002"]);
         let fine = seen(&[("А001", Finished), ("А002", Finished)]);
-        assert_eq!(against(1, &fine, &taken, &taken), Vec::<String>::new());
-        let missing = against(1, &seen(&[("А001", Finished)]), &taken, &taken);
+        assert_eq!(compare_tickets(1, &fine, &taken, &taken), Vec::<String>::new());
+        let missing = compare_tickets(1, &seen(&[("А001", Finished)]), &taken, &taken);
         assert!(missing.len() == 1 && missing[0].contains("is missing"), "{missing:?}");
-        let waits = against(1, &seen(&[("А001", Finished), ("А002", Waiting)]), &taken, &taken);
+        let waits = compare_tickets(1, &seen(&[("А001", Finished), ("А002", Waiting)]), &taken, &taken);
         assert!(waits.len() == 1 && waits[0].contains("Waiting"), "{waits:?}");
-        let unfinished = against(1, &fine, &taken, &names(&["А001"]));
+        let unfinished = compare_tickets(1, &fine, &taken, &names(&["А001"]));
         assert!(unfinished.len() == 1 && unfinished[0].contains("nobody finished"), "{unfinished:?}");
-        let unasked = against(1, &fine, &names(&["А001"]), &taken);
+        let unasked = compare_tickets(1, &fine, &names(&["А001"]), &taken);
         assert!(unasked.len() == 1 && unasked[0].contains("nobody was given"), "{unasked:?}");
     }
 }

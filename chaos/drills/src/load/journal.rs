@@ -1,7 +1,7 @@
 //! Reads an office's queue journal and checks that every ticket's events form a valid lifecycle.
 
 use crate::harness::desk::Desk;
-use crate::load::hall::{Name, name};
+use crate::load::hall::{TicketKey, name};
 use okno_client::{CallError, v1 as proto};
 use proto::OutsideKind as Kind;
 use std::collections::BTreeMap;
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// One event of a ticket.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Event {
-    pub ticket: Name,
+    pub ticket: TicketKey,
     pub kind: Kind,
     pub window: String,
     /// The event's time according to the office's queue, in Unix milliseconds.
@@ -24,14 +24,14 @@ pub struct Journal {
 
 /// The violations found in a journal: invalid or repeated events, and ticket numbers registered twice.
 #[derive(Debug, Default, PartialEq)]
-pub struct Told {
+pub struct Violations {
     pub twice: Vec<String>,
     pub numbers: Vec<String>,
 }
 
 /// A ticket's state, as derived from its events.
 #[derive(Debug, Clone, PartialEq)]
-enum At {
+enum TicketPhase {
     Waiting,
     Called(String),
     Served(String),
@@ -62,63 +62,70 @@ pub async fn read(auditor: &Desk, office: &str) -> Result<Journal, CallError> {
 }
 
 impl Journal {
-    pub fn registered(&self) -> impl Iterator<Item = &Name> {
+    pub fn registered(&self) -> impl Iterator<Item = &TicketKey> {
         self.events.iter().filter(|event| event.kind == Kind::Registered).map(|event| &event.ticket)
     }
 
     /// Returns a ticket's first event of the given kind, with its index.
-    pub fn first(&self, ticket: &Name, kind: Kind) -> Option<(usize, &Event)> {
+    pub fn first(&self, ticket: &TicketKey, kind: Kind) -> Option<(usize, &Event)> {
         self.events.iter().enumerate().find(|(_, event)| event.ticket == *ticket && event.kind == kind)
     }
 
-    /// Returns the first call of a visitor after the event at index `place`.
-    pub fn called_after(&self, place: usize) -> Option<&Event> {
-        self.events.iter().skip(place + 1).find(|event| event.kind == Kind::Called)
+    /// Returns the first call of a visitor after the event at index `index`.
+    pub fn called_after(&self, index: usize) -> Option<&Event> {
+        self.events.iter().skip(index + 1).find(|event| event.kind == Kind::Called)
     }
 
     /// Checks that every ticket follows a valid lifecycle and that each window has one visitor at a time.
-    pub fn check(&self) -> Told {
-        let mut told = Told::default();
-        let mut at: BTreeMap<&Name, At> = BTreeMap::new();
-        let mut windows: BTreeMap<&str, &Name> = BTreeMap::new();
+    pub fn check(&self) -> Violations {
+        let mut violations = Violations::default();
+        let mut at: BTreeMap<&TicketKey, TicketPhase> = BTreeMap::new();
+        let mut windows: BTreeMap<&str, &TicketKey> = BTreeMap::new();
         for event in &self.events {
             let (ticket, window) = (&event.ticket, event.window.as_str());
             if event.kind == Kind::Registered {
-                if at.insert(ticket, At::Waiting).is_some() {
-                    told.numbers.push(format!("{ticket:?} is registered twice"));
+                if at.insert(ticket, TicketPhase::Waiting).is_some() {
+                    violations.numbers.push(format!("{ticket:?} is registered twice"));
                 }
                 continue;
             }
             let before = at.get(ticket).cloned();
             let after = match (event.kind, &before) {
-                (Kind::Called, Some(At::Waiting)) => Some(At::Called(window.to_owned())),
-                (Kind::CalledAgain, Some(At::Called(own))) if own == window => Some(At::Called(own.clone())),
-                (Kind::Begun, Some(At::Called(own))) if own == window => Some(At::Served(own.clone())),
-                (Kind::Returned, Some(At::Called(_) | At::Served(_))) => Some(At::Waiting),
-                (Kind::Finished, Some(At::Served(own))) if own == window => Some(At::Gone),
+                (Kind::Called, Some(TicketPhase::Waiting)) => Some(TicketPhase::Called(window.to_owned())),
+                (Kind::CalledAgain, Some(TicketPhase::Called(own))) if own == window => {
+                    Some(TicketPhase::Called(own.clone()))
+                }
+                (Kind::Begun, Some(TicketPhase::Called(own))) if own == window => {
+                    Some(TicketPhase::Served(own.clone()))
+                }
+                (Kind::Returned, Some(TicketPhase::Called(_) | TicketPhase::Served(_))) => {
+                    Some(TicketPhase::Waiting)
+                }
+                (Kind::Finished, Some(TicketPhase::Served(own))) if own == window => Some(TicketPhase::Gone),
                 _ => None,
             };
             let Some(after) = after else {
-                told.twice
+                violations
+                    .twice
                     .push(format!("{ticket:?} was {before:?} when window {window:?} did {:?}", event.kind));
                 continue;
             };
             match &after {
-                At::Called(own) => {
+                TicketPhase::Called(own) => {
                     if let Some(other) = windows.insert(window, ticket)
                         && other != ticket
                     {
-                        told.twice.push(format!("window {own} called {ticket:?} and had {other:?}"));
+                        violations.twice.push(format!("window {own} called {ticket:?} and had {other:?}"));
                     }
                 }
-                At::Waiting | At::Gone => {
-                    windows.retain(|_, standing| *standing != ticket);
+                TicketPhase::Waiting | TicketPhase::Gone => {
+                    windows.retain(|_, current| *current != ticket);
                 }
-                At::Served(_) => {}
+                TicketPhase::Served(_) => {}
             }
             at.insert(ticket, after);
         }
-        told
+        violations
     }
 }
 
@@ -145,22 +152,22 @@ mod tests {
 
     #[test]
     fn a_visit_goes_one_way_and_no_other() {
-        assert_eq!(journal(&VISIT).check(), Told::default());
+        assert_eq!(journal(&VISIT).check(), Violations::default());
         let mut back = VISIT.to_vec();
         back.splice(2..2, [("А001", Kind::Returned, "1"), ("А001", Kind::Called, "1")]);
-        assert_eq!(journal(&back).check(), Told::default());
+        assert_eq!(journal(&back).check(), Violations::default());
 
         // Invalid cases: called by two windows, served after finishing, registered twice, and two visitors at
         // one window.
-        for (place, event) in [
+        for (index, event) in [
             (2, ("А001", Kind::Called, "2")),
             (4, ("А001", Kind::Called, "2")),
             (3, ("А001", Kind::Begun, "1")),
             (3, ("А001", Kind::Finished, "2")),
         ] {
             let mut bad = VISIT.to_vec();
-            bad.insert(place, event);
-            assert_eq!(journal(&bad).check().twice.len(), 1, "{event:?} at {place}");
+            bad.insert(index, event);
+            assert_eq!(journal(&bad).check().twice.len(), 1, "{event:?} at {index}");
         }
         let mut again = VISIT.to_vec();
         again.push(("А001", Kind::Registered, ""));
@@ -179,8 +186,8 @@ mod tests {
             ("А001", Kind::Returned, "3"),
             ("А002", Kind::Called, "1"),
         ]);
-        let (place, _) =
+        let (index, _) =
             back.first(&("2026-11-22".into(), "А001".into()), Kind::Returned).expect("it returned");
-        assert_eq!(back.called_after(place).map(|event| event.ticket.1.as_str()), Some("А002"));
+        assert_eq!(back.called_after(index).map(|event| event.ticket.1.as_str()), Some("А002"));
     }
 }

@@ -56,7 +56,7 @@ impl Load {
     pub fn start(cluster: &Cluster, staff: &Staff, seed: u64) -> Self {
         let recorder = Arc::new(Recorder::new());
         let stop = Arc::new(AtomicBool::new(false));
-        let tasks = officers::hire(cluster, staff, seed, &recorder, &stop);
+        let tasks = officers::spawn_all(cluster, staff, seed, &recorder, &stop);
         Self { recorder, stop, tasks }
     }
 

@@ -54,7 +54,7 @@ struct Person {
 }
 
 /// Spawns a task for each simulated user.
-pub fn hire(
+pub fn spawn_all(
     cluster: &Cluster,
     staff: &Staff,
     seed: u64,
@@ -164,12 +164,19 @@ impl Person {
         Ok(added.document_number)
     }
 
-    async fn advance(&self, case: &str, step: Step, word: HistoryStep) -> Result<(), CallError> {
+    async fn advance(&self, case: &str, step: Step, history_step: HistoryStep) -> Result<(), CallError> {
         let entity = Some(Entity::Case(case.to_owned()));
         let request = desk::advance(case, step);
         let recorder = &self.office.recorder;
         recorder
-            .write(self.number, &self.client, entity, Call::Advance(word), request, translate::advanced)
+            .write(
+                self.number,
+                &self.client,
+                entity,
+                Call::Advance(history_step),
+                request,
+                translate::advanced,
+            )
             .await?;
         Ok(())
     }
@@ -218,8 +225,8 @@ impl Person {
                 }
                 5..8 => self.read(&case).await,
                 _ => {
-                    let (step, word) = self.some_step();
-                    let _ = self.advance(&case, step, word).await;
+                    let (step, history_step) = self.some_step();
+                    let _ = self.advance(&case, step, history_step).await;
                 }
             }
             self.rest().await;

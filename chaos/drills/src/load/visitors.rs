@@ -8,7 +8,7 @@ use crate::harness::cluster::Cluster;
 use crate::harness::desk::{self, Desk};
 use crate::harness::office::{self, Receipt, WITHIN, Window};
 use crate::harness::{POLL, eventually, people};
-use okno_checks::invariants::{Invariant, Verdict};
+use okno_checks::invariants::{CheckResult, Invariant};
 use okno_client::{CallError, v1 as proto};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -18,10 +18,10 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 /// The maximum number of problems reported per invariant.
-const TOLD_MAX: usize = 4;
+const REPORTED_MAX: usize = 4;
 
 #[derive(Debug, Default)]
-struct Papers {
+struct Issued {
     tickets: Vec<proto::Ticket>,
     receipts: Vec<Receipt>,
 }
@@ -29,13 +29,13 @@ struct Papers {
 /// The tickets and receipts given to visitors. Clones share the same ledger.
 #[derive(Debug, Clone, Default)]
 pub struct Ledger {
-    papers: Arc<Mutex<Papers>>,
+    issued: Arc<Mutex<Issued>>,
     visitors: Arc<AtomicU32>,
 }
 
 impl Ledger {
-    fn papers(&self) -> MutexGuard<'_, Papers> {
-        self.papers.lock().unwrap_or_else(PoisonError::into_inner)
+    fn issued(&self) -> MutexGuard<'_, Issued> {
+        self.issued.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns an unused visitor number.
@@ -44,20 +44,20 @@ impl Ledger {
     }
 
     pub fn receipts(&self) -> usize {
-        self.papers().receipts.len()
+        self.issued().receipts.len()
     }
 
     /// Records a receipt that was issued outside this ledger's methods.
-    pub fn keep(&self, receipt: &Receipt) {
-        self.papers().receipts.push(receipt.clone());
+    pub fn record(&self, receipt: &Receipt) {
+        self.issued().receipts.push(receipt.clone());
     }
 
     /// Takes one visitor from the kiosk to the receipt.
     pub async fn receive(&self, window: &Window) -> Result<Receipt, CallError> {
         let ticket = window.kiosk.take_ticket(&window.office, people::SERVICE).await?;
-        self.papers().tickets.push(ticket);
+        self.issued().tickets.push(ticket);
         let receipt = office::serve(&window.officer, &window.office, &window.number, self.visitor()).await?;
-        self.keep(&receipt);
+        self.record(&receipt);
         Ok(receipt)
     }
 
@@ -77,37 +77,38 @@ impl Ledger {
     pub async fn apply_by_portal(&self, cluster: &Cluster, office: &str) -> Receipt {
         let receipt = office::apply_by_portal(cluster, office, self.visitor()).await;
         let receipt = receipt.expect("the portal's application is accepted");
-        self.keep(&receipt);
+        self.record(&receipt);
         receipt
     }
 
-    /// Panics unless all checks of [`Ledger::judge`] pass.
+    /// Panics unless all checks of [`Ledger::check`] pass.
     pub async fn assert_on(&self, cluster: &Cluster) {
-        let broken: Vec<Verdict> = self.judge(cluster).await.into_iter().filter(|one| !one.held).collect();
+        let broken: Vec<CheckResult> =
+            self.check(cluster).await.into_iter().filter(|one| !one.held).collect();
         assert!(broken.is_empty(), "{broken:#?}");
     }
 
     /// Checks every ticket and receipt against the cluster. The load must be stopped and every office server
     /// fully synced.
-    pub async fn judge(&self, cluster: &Cluster) -> Vec<Verdict> {
+    pub async fn check(&self, cluster: &Cluster) -> Vec<CheckResult> {
         let (tickets, receipts) = {
-            let papers = self.papers();
-            (papers.tickets.clone(), papers.receipts.clone())
+            let issued = self.issued();
+            (issued.tickets.clone(), issued.receipts.clone())
         };
         let auditor = cluster.desk("auditor", "revizor");
-        let mut untrue = Vec::new();
+        let mut mismatched = Vec::new();
         for receipt in &receipts {
             match auditor.case(&receipt.case_id).await {
-                Ok(case) => untrue.extend(difference(receipt, &case)),
-                Err(error) => untrue.push(format!("case {} is not there: {error}", receipt.number)),
+                Ok(case) => mismatched.extend(difference(receipt, &case)),
+                Err(error) => mismatched.push(format!("case {} is not there: {error}", receipt.number)),
             }
         }
         let known: BTreeSet<&str> = receipts.iter().map(|receipt| receipt.case_id.as_str()).collect();
         let offices: BTreeSet<&str> = receipts.iter().map(|receipt| receipt.case.office.as_str()).collect();
-        let (mut unasked, mut lost) = (Vec::new(), Vec::new());
+        let (mut unexpected, mut lost) = (Vec::new(), Vec::new());
         for office in &offices {
             let others = cases(&auditor, office).await.into_iter().filter(|id| !known.contains(id.as_str()));
-            unasked.extend(others.map(|id| format!("nobody has a receipt for case {id} of {office}")));
+            unexpected.extend(others.map(|id| format!("nobody has a receipt for case {id} of {office}")));
             let held = auditor.tickets(office).await.expect("tickets are listed");
             lost.extend(lost_tickets(office, &tickets, &receipts, &held));
         }
@@ -117,10 +118,10 @@ impl Ledger {
         let served_twice = repeated(called.map(|ticket| format!("the call of {}", name(ticket))));
         let (cases, given) = (receipts.len(), tickets.len());
         vec![
-            verdict(Invariant::Acknowledged, &untrue, format!("{cases} receipts are true")),
+            verdict(Invariant::Acknowledged, &mismatched, format!("{cases} receipts are true")),
             verdict(
                 Invariant::OnceARequest,
-                &unasked,
+                &unexpected,
                 format!("{} offices have no other case", offices.len()),
             ),
             verdict(Invariant::NumbersUnique, &twice, format!("{cases} case numbers and {given} tickets")),
@@ -130,10 +131,10 @@ impl Ledger {
     }
 }
 
-fn verdict(id: Invariant, problems: &[String], fine: String) -> Verdict {
-    let told = problems[..problems.len().min(TOLD_MAX)].join("; ");
+fn verdict(id: Invariant, problems: &[String], fine: String) -> CheckResult {
+    let told = problems[..problems.len().min(REPORTED_MAX)].join("; ");
     let detail = if problems.is_empty() { fine } else { format!("{} in all: {told}", problems.len()) };
-    Verdict { id, held: problems.is_empty(), detail }
+    CheckResult { id, held: problems.is_empty(), detail }
 }
 
 fn name(ticket: &proto::Ticket) -> String {
@@ -160,9 +161,11 @@ fn difference(receipt: &Receipt, case: &proto::Case) -> Option<String> {
         let deadline = case.deadline.as_ref().map(|deadline| deadline.date.clone());
         (case.number.clone(), case.receipt_code.clone(), deadline, case.office.clone(), case.ticket.clone())
     };
-    let (paper, kept) = (printed(&receipt.case), printed(case));
-    if paper != kept || paper.2.is_none() || case.applicants != receipt.case.applicants {
-        return Some(format!("the receipt says {paper:?}, the cluster {kept:?}, or their applicants differ"));
+    let (on_receipt, stored) = (printed(&receipt.case), printed(case));
+    if on_receipt != stored || on_receipt.2.is_none() || case.applicants != receipt.case.applicants {
+        return Some(format!(
+            "the receipt says {on_receipt:?}, the cluster {stored:?}, or their applicants differ"
+        ));
     }
     let documents: Vec<_> = case.documents.iter().map(|one| (one.number, one.reference.as_str())).collect();
     if !documents.iter().copied().eq((1..).zip(receipt.documents.iter().map(String::as_str))) {
@@ -171,8 +174,14 @@ fn difference(receipt: &Receipt, case: &proto::Case) -> Option<String> {
     // A call made while the link broke may be decided on both sides, so the times may differ by up to its
     // duration.
     match (&acceptances(&receipt.case)[..], &acceptances(case)[..]) {
-        ([paper], [kept]) if u128::from(paper.abs_diff(*kept)) <= receipt.accepted_in.as_millis() => None,
-        (paper, kept) => Some(format!("case {} was accepted at {paper:?}, not {kept:?}", receipt.number)),
+        ([on_receipt], [stored])
+            if u128::from(on_receipt.abs_diff(*stored)) <= receipt.accepted_in.as_millis() =>
+        {
+            None
+        }
+        (on_receipt, stored) => {
+            Some(format!("case {} was accepted at {on_receipt:?}, not {stored:?}", receipt.number))
+        }
     }
 }
 
@@ -191,11 +200,16 @@ fn lost_tickets(
     let missing = given.iter().filter(|ticket| counts(ticket) && find(ticket).is_none());
     let mut problems: Vec<String> = missing.map(|ticket| format!("{} is not there", name(ticket))).collect();
     for receipt in receipts {
-        let Some(kept) = receipt.ticket.as_ref().filter(|ticket| counts(ticket)).and_then(find) else {
+        let Some(stored) = receipt.ticket.as_ref().filter(|ticket| counts(ticket)).and_then(find) else {
             continue;
         };
-        if kept.finished_at.is_none() || kept.case_ids != [receipt.case_id.as_str()] {
-            problems.push(format!("{} is {:?} with cases {:?}", name(kept), kept.state(), kept.case_ids));
+        if stored.finished_at.is_none() || stored.case_ids != [receipt.case_id.as_str()] {
+            problems.push(format!(
+                "{} is {:?} with cases {:?}",
+                name(stored),
+                stored.state(),
+                stored.case_ids
+            ));
         }
     }
     problems
@@ -239,13 +253,13 @@ impl Receptions {
 
     /// Waits until the ledger has `receipts` more receipts.
     pub async fn more(&mut self, receipts: usize) {
-        let aim = self.ledger.receipts() + receipts;
+        let target = self.ledger.receipts() + receipts;
         eventually(&format!("{receipts} more receipts"), WITHIN, async || {
             if let Some(ended) = self.windows.try_join_next() {
                 panic!("a window has stopped: {ended:?}");
             }
             let have = self.ledger.receipts();
-            if have >= aim { Ok(()) } else { Err(format!("{} missing", aim - have)) }
+            if have >= target { Ok(()) } else { Err(format!("{} missing", target - have)) }
         })
         .await;
     }

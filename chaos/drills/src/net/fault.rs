@@ -25,7 +25,7 @@ pub enum Fault {
 #[must_use = "dropped at once, it ends at once"]
 pub struct Rule {
     namespace: String,
-    mark: String,
+    tag: String,
     specification: Vec<String>,
     removed: bool,
 }
@@ -35,10 +35,10 @@ static NUMBER: AtomicU64 = AtomicU64::new(1);
 
 /// Applies a fault to packets from `from` to `to`, leaving the other direction intact.
 pub fn one_way(from: u64, to: u64, fault: Fault) -> Rule {
-    let mark = format!("okno-{}", NUMBER.fetch_add(1, Ordering::Relaxed));
+    let tag = format!("okno-{}", NUMBER.fetch_add(1, Ordering::Relaxed));
     let mut specification = vec!["-s".to_owned(), lab::address(from).to_string()];
     let mut add = |words: &[&str]| specification.extend(words.iter().map(|word| (*word).to_owned()));
-    add(&["-m", "comment", "--comment", &mark]);
+    add(&["-m", "comment", "--comment", &tag]);
     match fault {
         Fault::Drop => add(&["-j", "DROP"]),
         Fault::Lose(probability) => {
@@ -47,7 +47,7 @@ pub fn one_way(from: u64, to: u64, fault: Fault) -> Rule {
         }
         Fault::Reset => add(&["-p", "tcp", "-j", "REJECT", "--reject-with", "tcp-reset"]),
     }
-    let rule = Rule { namespace: lab::namespace(to), mark, specification, removed: false };
+    let rule = Rule { namespace: lab::namespace(to), tag, specification, removed: false };
     let ruled = rule.iptables(&["-I", "INPUT"], &rule.specification);
     ruled.unwrap_or_else(|why| panic!("{why}"));
     rule
@@ -71,9 +71,9 @@ pub fn heal(rules: Vec<Rule>) -> u64 {
 impl Rule {
     /// Returns the number of packets matched so far.
     pub fn caught(&self) -> u64 {
-        let shown = self.iptables(&["-L", "INPUT", "-nvx"], &[]).unwrap_or_else(|why| panic!("{why}"));
-        packets(&shown, &self.mark)
-            .unwrap_or_else(|| panic!("the rule {} is gone from {}", self.mark, self.namespace))
+        let output = self.iptables(&["-L", "INPUT", "-nvx"], &[]).unwrap_or_else(|why| panic!("{why}"));
+        packets(&output, &self.tag)
+            .unwrap_or_else(|| panic!("the rule {} is gone from {}", self.tag, self.namespace))
     }
 
     /// Removes the rule and returns the number of packets that it matched.
@@ -93,7 +93,7 @@ impl Rule {
     fn iptables(&self, command: &[&str], rest: &[String]) -> Result<String, String> {
         let fixed = ["netns", "exec", &self.namespace, "iptables", "-w", "5"];
         let arguments = fixed.iter().chain(command).copied().chain(rest.iter().map(String::as_str));
-        tools::attempt("ip", arguments)
+        tools::try_run("ip", arguments)
     }
 }
 
@@ -104,9 +104,9 @@ impl Drop for Rule {
     }
 }
 
-/// Parses the packet count of the rule with comment `mark` from the output of `iptables -L -nvx`.
-fn packets(text: &str, mark: &str) -> Option<u64> {
-    let carries = |line: &&str| line.split_whitespace().any(|word| word == mark);
+/// Parses the packet count of the rule with comment `tag` from the output of `iptables -L -nvx`.
+fn packets(text: &str, tag: &str) -> Option<u64> {
+    let carries = |line: &&str| line.split_whitespace().any(|word| word == tag);
     text.lines().find(carries)?.split_whitespace().next()?.parse().ok()
 }
 

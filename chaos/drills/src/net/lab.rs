@@ -88,9 +88,9 @@ pub fn throttle(node: u64, kilobits_per_second: u32, queue_ms: u32) {
 /// Removes a node's rate limit and returns the number of packets that it delayed.
 pub fn unthrottle(node: u64) -> u64 {
     let name = namespace(node);
-    let shown = tools::run("tc", ["-s", "-n", &name, "qdisc", "show", "dev", "eth0"]);
+    let output = tools::run("tc", ["-s", "-n", &name, "qdisc", "show", "dev", "eth0"]);
     tools::run("tc", ["-n", &name, "qdisc", "del", "dev", "eth0", "root"]);
-    overlimits(&shown)
+    overlimits(&output)
 }
 
 /// Parses the `overlimits` count from the output of `tc -s qdisc`.
@@ -106,10 +106,10 @@ fn overlimits(text: &str) -> u64 {
 /// Removes the namespaces, interfaces and bridge, ignoring those that do not exist.
 fn remove(nodes: &[u64]) {
     for node in nodes {
-        let _ = tools::attempt("ip", ["netns", "del", &namespace(*node)]);
-        let _ = tools::attempt("ip", ["link", "del", &outer(*node)]);
+        let _ = tools::try_run("ip", ["netns", "del", &namespace(*node)]);
+        let _ = tools::try_run("ip", ["link", "del", &outer(*node)]);
     }
-    let _ = tools::attempt("ip", ["link", "del", BRIDGE]);
+    let _ = tools::try_run("ip", ["link", "del", BRIDGE]);
 }
 
 #[cfg(test)]

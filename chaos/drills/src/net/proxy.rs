@@ -32,7 +32,7 @@ const PACKET_BYTES: usize = 1_400;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum State {
     #[default]
-    Whole,
+    Up,
     /// All current and new connections are reset.
     Cut,
     /// Traffic is silently held back. It arrives once the link is restored, as with TCP retransmission.
@@ -43,7 +43,7 @@ pub enum State {
 
 /// The direction of traffic: from the connecting side, or back to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum Direction {
     Out,
     Back,
 }
@@ -53,7 +53,7 @@ pub type Dial = Arc<dyn Fn() -> std::io::Result<TcpSocket> + Send + Sync>;
 
 /// The current parameters and counters of a link. With all parameters zero, traffic passes unchanged.
 #[derive(Debug, Default)]
-pub struct Line {
+pub struct Link {
     delay_ms: AtomicU64,
     jitter_ms: AtomicU64,
     bytes_per_second: AtomicU64,
@@ -68,13 +68,13 @@ pub struct Line {
     pub connections: AtomicU64,
 }
 
-impl Line {
+impl Link {
     /// Creates a link whose rate limit is shared by all its connections, across any number of proxies.
     pub fn shared() -> Self {
         Self { shared: true, ..Self::default() }
     }
 
-    pub fn turn(&self, state: State) {
+    pub fn set_state(&self, state: State) {
         self.state.send_replace(state);
     }
 
@@ -83,18 +83,18 @@ impl Line {
         let _ = self.state.subscribe().wait_for(wanted).await;
     }
 
-    async fn carries(&self, way: Way) {
-        self.is(|state| *state == State::Whole || (*state == State::Deaf && way == Way::Out)).await;
+    async fn carries(&self, direction: Direction) {
+        self.is(|state| *state == State::Up || (*state == State::Deaf && direction == Direction::Out)).await;
     }
 
     /// Reserves a shared link for `lasting`, and returns the end of the reservation.
-    fn take(&self, way: Way, lasting: Duration) -> Instant {
+    fn reserve(&self, direction: Direction, lasting: Duration) -> Instant {
         let mut taken = self.taken.lock().unwrap_or_else(PoisonError::into_inner);
         // Timers fire late. Without this allowance, the idle time would reduce the rate below the configured
         // one.
         let earliest = Instant::now() - Duration::from_millis(5);
-        let until = taken[way as usize].map_or(earliest, |until| until.max(earliest)) + lasting;
-        taken[way as usize] = Some(until);
+        let until = taken[direction as usize].map_or(earliest, |until| until.max(earliest)) + lasting;
+        taken[direction as usize] = Some(until);
         until
     }
 
@@ -109,7 +109,7 @@ impl Line {
 /// A proxy that accepts connections on its own address and forwards them over a link.
 pub struct Proxy {
     pub address: SocketAddr,
-    pub line: Arc<Line>,
+    pub link: Arc<Link>,
     seed: u64,
     /// The listener, held until the target is set.
     listener: Option<TcpListener>,
@@ -125,9 +125,9 @@ impl Proxy {
     }
 
     /// Like [`Proxy::bind`], but with an existing listener and link.
-    pub fn on(listener: TcpListener, line: Arc<Line>, seed: u64) -> Self {
+    pub fn on(listener: TcpListener, link: Arc<Link>, seed: u64) -> Self {
         let address = listener.local_addr().expect("a bound listener has an address");
-        Self { address, line, seed, listener: Some(listener), accepting: None }
+        Self { address, link, seed, listener: Some(listener), accepting: None }
     }
 
     pub fn forward(&mut self, to: SocketAddr) {
@@ -137,7 +137,7 @@ impl Proxy {
     /// Like [`Proxy::forward`], but creates sockets with `dial`, for example in another network namespace.
     pub fn forward_by(&mut self, dial: Dial, to: SocketAddr) {
         let listener = self.listener.take().expect("a proxy is told once where to");
-        self.accepting = Some(tokio::spawn(accept(listener, dial, to, Arc::clone(&self.line), self.seed)));
+        self.accepting = Some(tokio::spawn(accept(listener, dial, to, Arc::clone(&self.link), self.seed)));
     }
 }
 
@@ -149,22 +149,22 @@ impl Drop for Proxy {
     }
 }
 
-async fn accept(listener: TcpListener, dial: Dial, to: SocketAddr, line: Arc<Line>, seed: u64) {
+async fn accept(listener: TcpListener, dial: Dial, to: SocketAddr, link: Arc<Link>, seed: u64) {
     // Aborting this task drops the set, which closes every connection.
     let mut connections = JoinSet::new();
     let mut number = 0;
     loop {
         let Ok((near, _)) = listener.accept().await else { continue };
         number += 1;
-        line.connections.fetch_add(1, Ordering::Relaxed);
-        connections.spawn(pass(near, Arc::clone(&dial), to, Arc::clone(&line), seed.wrapping_add(number)));
+        link.connections.fetch_add(1, Ordering::Relaxed);
+        connections.spawn(pass(near, Arc::clone(&dial), to, Arc::clone(&link), seed.wrapping_add(number)));
         while connections.try_join_next().is_some() {}
     }
 }
 
-async fn pass(mut near: TcpStream, dial: Dial, to: SocketAddr, line: Arc<Line>, seed: u64) {
+async fn pass(mut near: TcpStream, dial: Dial, to: SocketAddr, link: Arc<Link>, seed: u64) {
     let passing = async {
-        line.carries(Way::Out).await;
+        link.carries(Direction::Out).await;
         let mut far = dial()?.connect(to).await?;
         // Disable Nagle's algorithm, so that only the simulated link adds delay.
         near.set_nodelay(true)?;
@@ -172,27 +172,27 @@ async fn pass(mut near: TcpStream, dial: Dial, to: SocketAddr, line: Arc<Line>, 
         let ((near_read, near_write), (far_read, far_write)) = (near.split(), far.split());
         // The connection ends when either direction does.
         tokio::select! {
-            () = carry(near_read, far_write, &line, Way::Out, seed) => {}
-            () = carry(far_read, near_write, &line, Way::Back, !seed) => {}
+            () = carry(near_read, far_write, &link, Direction::Out, seed) => {}
+            () = carry(far_read, near_write, &link, Direction::Back, !seed) => {}
         }
         std::io::Result::Ok(())
     };
     tokio::select! {
         _ = passing => return,
-        () = line.is(|state| *state == State::Cut) => {}
+        () = link.is(|state| *state == State::Cut) => {}
     }
     // Closing with zero linger sends a reset. An error means that the connection is already gone.
     let _ = near.set_zero_linger();
 }
 
 /// Forwards one direction, reading data as it arrives and writing it when it is due.
-async fn carry(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, line: &Line, way: Way, seed: u64) {
+async fn carry(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, link: &Link, direction: Direction, seed: u64) {
     let (queue, mut queued) = mpsc::channel::<(Instant, Vec<u8>)>(BUFFERED_MAX);
     let reading = async move {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
         let mut free_at = Instant::now();
         loop {
-            let narrow = line.shared && line.bytes_per_second.load(Ordering::Relaxed) > 0;
+            let narrow = link.shared && link.bytes_per_second.load(Ordering::Relaxed) > 0;
             let mut chunk = vec![0; if narrow { PACKET_BYTES } else { CHUNK_BYTES }];
             let Ok(read) = from.read(&mut chunk).await else { return };
             if read == 0 {
@@ -200,19 +200,19 @@ async fn carry(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, line: &Line, way: 
             }
             chunk.truncate(read);
             let now = Instant::now();
-            let jitter = line.jitter_ms.load(Ordering::Relaxed);
-            let delay = line.delay_ms.load(Ordering::Relaxed) + random.gen_range(0..=jitter);
-            let rate = line.bytes_per_second.load(Ordering::Relaxed);
-            if rate > 0 && line.shared {
-                free_at = line.take(way, Duration::from_secs_f64(read as f64 / rate as f64));
+            let jitter = link.jitter_ms.load(Ordering::Relaxed);
+            let delay = link.delay_ms.load(Ordering::Relaxed) + random.gen_range(0..=jitter);
+            let rate = link.bytes_per_second.load(Ordering::Relaxed);
+            if rate > 0 && link.shared {
+                free_at = link.reserve(direction, Duration::from_secs_f64(read as f64 / rate as f64));
                 tokio::time::sleep_until(free_at).await;
             } else if rate > 0 {
                 free_at = free_at.max(now) + Duration::from_secs_f64(read as f64 / rate as f64);
             } else {
                 free_at = now;
             }
-            line.bytes.fetch_add(read as u64, Ordering::Relaxed);
-            line.held.fetch_add(u64::from(delay > 0 || rate > 0), Ordering::Relaxed);
+            link.bytes.fetch_add(read as u64, Ordering::Relaxed);
+            link.held.fetch_add(u64::from(delay > 0 || rate > 0), Ordering::Relaxed);
             if queue.send((free_at + Duration::from_millis(delay), chunk)).await.is_err() {
                 return;
             }
@@ -221,13 +221,13 @@ async fn carry(mut from: ReadHalf<'_>, mut to: WriteHalf<'_>, line: &Line, way: 
     let writing = async move {
         while let Some((due, chunk)) = queued.recv().await {
             tokio::time::sleep_until(due).await;
-            line.carries(way).await;
+            link.carries(direction).await;
             if to.write_all(&chunk).await.is_err() {
                 return;
             }
         }
         // The end of the stream is also held back while the link is down.
-        line.carries(way).await;
+        link.carries(direction).await;
         let _ = to.shutdown().await;
     };
     tokio::join!(reading, writing);
@@ -242,7 +242,7 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.expect("a port");
         let mut proxy = Proxy::bind(7).await;
         proxy.forward(listener.local_addr().expect("an address"));
-        proxy.line.set(Duration::from_millis(20), Duration::from_millis(10), 1 << 20);
+        proxy.link.set(Duration::from_millis(20), Duration::from_millis(10), 1 << 20);
         let sent: Vec<u8> = (0..100_000_u32).map(|n| (n % 251) as u8).collect();
         let copy = sent.clone();
         let sender = tokio::spawn(async move {
@@ -263,14 +263,14 @@ mod tests {
         drop(stream);
         let (proxy, rest) = sender.await.expect("no panic");
         assert!(rest.is_empty());
-        assert!(proxy.line.held.load(Ordering::Relaxed) > 0);
-        assert_eq!(proxy.line.bytes.load(Ordering::Relaxed), 100_000);
+        assert!(proxy.link.held.load(Ordering::Relaxed) > 0);
+        assert_eq!(proxy.link.bytes.load(Ordering::Relaxed), 100_000);
     }
 
     /// Opens a connection through a proxy on this link, and returns the proxy and both ends.
-    async fn through(line: &Arc<Line>) -> (Proxy, TcpStream, TcpStream) {
+    async fn through(link: &Arc<Link>) -> (Proxy, TcpStream, TcpStream) {
         let bound = async || TcpListener::bind("127.0.0.1:0").await.expect("a port");
-        let (mut proxy, listener) = (Proxy::on(bound().await, Arc::clone(line), 0), bound().await);
+        let (mut proxy, listener) = (Proxy::on(bound().await, Arc::clone(link), 0), bound().await);
         proxy.forward(listener.local_addr().expect("an address"));
         let near = TcpStream::connect(proxy.address).await.expect("a connection");
         (proxy, near, listener.accept().await.expect("accepted").0)
@@ -278,11 +278,11 @@ mod tests {
 
     #[tokio::test]
     async fn connections_of_a_shared_line_share_its_rate() {
-        let line = Arc::new(Line::shared());
-        line.set(Duration::ZERO, Duration::ZERO, 100_000);
+        let link = Arc::new(Link::shared());
+        link.set(Duration::ZERO, Duration::ZERO, 100_000);
         let began = Instant::now();
         let one = async || {
-            let (_proxy, mut near, mut far) = through(&line).await;
+            let (_proxy, mut near, mut far) = through(&link).await;
             near.write_all(&[7; 10_000]).await.expect("written");
             far.read_exact(&mut [0; 10_000]).await.expect("read");
         };
@@ -292,16 +292,16 @@ mod tests {
 
     #[tokio::test]
     async fn a_deaf_line_holds_answers_back_and_a_cut_one_resets() {
-        let line = Arc::new(Line::shared());
-        let (_proxy, mut near, mut far) = through(&line).await;
-        line.turn(State::Deaf);
+        let link = Arc::new(Link::shared());
+        let (_proxy, mut near, mut far) = through(&link).await;
+        link.set_state(State::Deaf);
         far.write_u8(2).await.expect("written");
         near.write_u8(1).await.expect("written");
         assert_eq!(far.read_u8().await.expect("read"), 1);
         assert!(tokio::time::timeout(Duration::from_millis(100), near.read_u8()).await.is_err());
-        line.turn(State::Whole);
+        link.set_state(State::Up);
         assert_eq!(near.read_u8().await.expect("read"), 2);
-        line.turn(State::Cut);
+        link.set_state(State::Cut);
         assert_eq!(near.read_u8().await.expect_err("reset").kind(), std::io::ErrorKind::ConnectionReset);
     }
 }

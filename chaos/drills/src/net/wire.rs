@@ -61,7 +61,7 @@ impl Wire {
         let guard = cleanup::register("network namespaces of a wire", move || {
             for name in owned {
                 // Ignore the error if the namespace was not created yet.
-                let _ = tools::attempt("ip", ["netns", "del", &name]);
+                let _ = tools::try_run("ip", ["netns", "del", &name]);
             }
         });
         let [near, far] = &names;

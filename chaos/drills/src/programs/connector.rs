@@ -4,7 +4,7 @@
 //! request. On SIGTERM it settles the messages it holds. It prints `got MESSAGE DELIVERY` when it starts a
 //! message and `done MESSAGE` when it has the response.
 
-use super::{caller, say, usage};
+use super::{caller, print_line, usage};
 use okno_connectors::{Handler, Message, Setup, Verdict, Work};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -29,11 +29,11 @@ pub fn run(arguments: &[String]) -> ExitCode {
             }
         };
         let stop = CancellationToken::new();
-        let told = stop.clone();
+        let cancel = stop.clone();
         let mut terminate = signal(SignalKind::terminate()).expect("signals can be watched");
         tokio::spawn(async move {
             terminate.recv().await;
-            told.cancel();
+            cancel.cancel();
         });
         let echo = Echo { works: Duration::from_millis(works) };
         okno_connectors::run(client, Setup::new(channel.as_str(), "okno-chaos"), echo, stop).await;
@@ -47,14 +47,14 @@ struct Echo {
 
 impl Handler for Echo {
     async fn handle(&self, message: Message, _work: Work) -> Verdict {
-        say(&format!("got {} {}", message.id, message.delivery));
+        print_line(&format!("got {} {}", message.id, message.delivery));
         tokio::time::sleep(self.works).await;
-        say(&format!("done {}", message.id));
-        Verdict::complete("готово", turned_round(&message.body))
+        print_line(&format!("done {}", message.id));
+        Verdict::complete("готово", reversed(&message.body))
     }
 }
 
 /// Returns the response to a body: its bytes reversed.
-pub fn turned_round(body: &[u8]) -> Vec<u8> {
+pub fn reversed(body: &[u8]) -> Vec<u8> {
     body.iter().rev().copied().collect()
 }

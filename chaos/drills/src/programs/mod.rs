@@ -39,7 +39,7 @@ fn caller(
 }
 
 /// Prints a line, ignoring errors because the reader may have exited.
-fn say(line: &str) {
+fn print_line(line: &str) {
     let mut out = std::io::stdout();
     let _ = writeln!(out, "{line}").and_then(|()| out.flush());
 }

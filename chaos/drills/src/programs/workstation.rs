@@ -4,7 +4,7 @@
 //! NODE LEASE` for each stream, `beat SEQUENCE` for each answered heartbeat, and `apart REASON` when a stream
 //! ends.
 
-use super::{caller, say, usage};
+use super::{caller, print_line, usage};
 use okno_client::{Client, v1 as proto};
 use proto::{attach_request, attach_response};
 use std::process::ExitCode;
@@ -33,7 +33,7 @@ pub fn run(arguments: &[String]) -> ExitCode {
         };
         for turn in 0.. {
             if let Err(reason) = attached(&client, turn % endpoints.len(), name).await {
-                say(&format!("apart {reason}"));
+                print_line(&format!("apart {reason}"));
             }
             tokio::time::sleep(AGAIN_AFTER).await;
         }
@@ -67,9 +67,9 @@ async fn attached(client: &Client, endpoint: usize, name: &str) -> Result<(), St
                 let response = response.map_err(|status| status.to_string())?.ok_or("stream ended")?;
                 if let Some(attach_response::Message::Lease(lease)) = response.message {
                     match beat {
-                        Some(_) => say(&format!("beat {}", lease.sequence)),
+                        Some(_) => print_line(&format!("beat {}", lease.sequence)),
                         None => {
-                            say(&format!("attached {} {}", lease.served_by, lease.lease_id));
+                            print_line(&format!("attached {} {}", lease.served_by, lease.lease_id));
                             let every = Duration::from_millis(u64::from(lease.heartbeat_interval_ms).max(1));
                             beat = Some(tokio::time::interval(every));
                         }

@@ -85,15 +85,15 @@ impl Tracer {
         let mut tracer = Self { child: Some(child), record: record.to_owned(), guard: Some(guard) };
         let until = Instant::now() + ATTACHED_WITHIN;
         loop {
-            let said = std::fs::read_to_string(&messages).unwrap_or_default();
-            if said.contains("attached") {
+            let output = std::fs::read_to_string(&messages).unwrap_or_default();
+            if output.contains("attached") {
                 return tracer;
             }
             let ended =
                 tracer.child.as_mut().expect("not ended").try_wait().expect("a child can be asked for");
             assert!(
                 ended.is_none() && Instant::now() < until,
-                "strace did not attach to process {process}: {said}"
+                "strace did not attach to process {process}: {output}"
             );
             tokio::time::sleep(crate::harness::POLL).await;
         }

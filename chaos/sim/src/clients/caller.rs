@@ -1,9 +1,9 @@
 //! A simulated program that calls the cluster, such as a kiosk, a workstation or a connector. It makes one
-//! call at a time and retries it according to [`Course`]. Its owner chooses the calls.
+//! call at a time and retries it according to [`RetryState`]. Its owner chooses the calls.
 
 use super::{
     random::Random,
-    retry_state::{Ask, Attempt, Course, Ended, Endpoints, Next, Patience},
+    retry_state::{Attempt, AttemptEnd, Endpoints, Next, Payload, RetryState, Timeouts},
 };
 use crate::port::{Action, AttemptId, CommandRequest, Event, NodeId};
 use okno_checks::history::Outcome;
@@ -21,7 +21,7 @@ const ATTEMPT_US: (u64, u64) = (500_000, 2_000_000);
 
 /// A call, with everything needed to resend it.
 #[derive(Debug, Clone)]
-pub struct Asked {
+pub struct CallRequest {
     pub principal: Principal,
     pub target: EntityRef,
     pub command: AnyCommand,
@@ -30,7 +30,7 @@ pub struct Asked {
     pub attempts: u32,
 }
 
-impl Asked {
+impl CallRequest {
     pub fn new(principal: Principal, target: EntityRef, command: AnyCommand, request: Uuid) -> Self {
         Self { principal, target, command, request, attempts: 0 }
     }
@@ -38,7 +38,7 @@ impl Asked {
 
 /// How a call ended.
 #[derive(Debug)]
-pub enum Ending {
+pub enum CallOutcome {
     Done { reply: AnyReply, index: u64 },
     Refused(String),
     NotApplied,
@@ -46,7 +46,7 @@ pub enum Ending {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Doing {
+enum Activity {
     Free,
     /// An attempt is in flight and times out at `until`.
     Wait {
@@ -62,8 +62,8 @@ enum Doing {
 pub struct Caller {
     pub random: Random,
     endpoints: Endpoints,
-    call: Option<(Asked, Course)>,
-    doing: Doing,
+    call: Option<(CallRequest, RetryState)>,
+    activity: Activity,
     next_attempt: AttemptId,
     attempt_us: u64,
 }
@@ -77,14 +77,14 @@ impl Caller {
             random,
             endpoints: Endpoints::new(nodes, start, Route::Spread),
             call: None,
-            doing: Doing::Free,
+            activity: Activity::Free,
             next_attempt: 1,
             attempt_us,
         }
     }
 
     pub const fn is_free(&self) -> bool {
-        matches!(self.doing, Doing::Free)
+        matches!(self.activity, Activity::Free)
     }
 
     /// Generates a new request id.
@@ -99,15 +99,16 @@ impl Caller {
     }
 
     /// Starts a call. No other call may be in progress.
-    pub fn call(&mut self, asked: Asked, now: u64, out: &mut Vec<Action>) {
-        let ask = Ask::Command {
-            command: asked.command.clone(),
-            request: asked.request,
-            hash: hash(asked.request),
+    pub fn call(&mut self, pending: CallRequest, now: u64, out: &mut Vec<Action>) {
+        let payload = Payload::Command {
+            command: pending.command.clone(),
+            request: pending.request,
+            hash: hash(pending.request),
         };
-        let patience = Patience { deadline: now + DEADLINE_US, attempt: self.attempt_us, hangs_up: false };
-        let course = Course::new(0, ask, asked.attempts + 1, patience, self.random.below(u64::MAX));
-        self.call = Some((asked, course));
+        let patience = Timeouts { deadline: now + DEADLINE_US, attempt: self.attempt_us, hangs_up: false };
+        let retry_state =
+            RetryState::new(0, payload, pending.attempts + 1, patience, self.random.below(u64::MAX));
+        self.call = Some((pending, retry_state));
         // A new call always has time for its first attempt.
         let _ = self.attempt(now, out);
     }
@@ -115,27 +116,28 @@ impl Caller {
     /// Simulates a crash of the program, dropping the call in progress.
     pub fn die(&mut self) {
         self.call = None;
-        self.doing = Doing::Free;
+        self.activity = Activity::Free;
     }
 
     /// Sends the next attempt. If the deadline has passed, returns the call's final outcome instead.
     fn attempt(&mut self, now: u64, out: &mut Vec<Action>) -> Option<Outcome> {
         let attempt = self.next_attempt;
-        let (asked, course) = self.call.as_mut()?;
-        let Some(Attempt { node, number, timeout_ms, until }) = course.attempt(&self.endpoints, now) else {
-            return Some(course.outcome());
+        let (pending, retry_state) = self.call.as_mut()?;
+        let Some(Attempt { node, number, timeout_ms, until }) = retry_state.attempt(&self.endpoints, now)
+        else {
+            return Some(retry_state.outcome());
         };
         self.next_attempt += 1;
-        asked.attempts = number;
-        self.doing = Doing::Wait { attempt, until };
+        pending.attempts = number;
+        self.activity = Activity::Wait { attempt, until };
         let request = Box::new(CommandRequest {
-            principal: asked.principal.clone(),
+            principal: pending.principal.clone(),
             workstation: String::new(),
-            request_id: asked.request,
+            request_id: pending.request,
             attempt_number: number,
-            hash: hash(asked.request),
-            target: asked.target.clone(),
-            command: asked.command.clone(),
+            hash: hash(pending.request),
+            target: pending.target.clone(),
+            command: pending.command.clone(),
             timeout_ms,
         });
         out.push(Action::Command { attempt, node, request });
@@ -144,31 +146,38 @@ impl Caller {
     }
 
     /// Applies an event to the call in progress. Returns the call and its outcome once it has ended.
-    pub fn on(&mut self, event: Event, now: u64, out: &mut Vec<Action>) -> Option<(Asked, Ending)> {
-        let ended = match (event, self.doing) {
-            (Event::Awake, Doing::Pause { until }) if now >= until => None,
-            (Event::Awake, Doing::Wait { until, .. }) if now >= until => Some(Ended::Silence),
-            (Event::Answer { attempt, result, leader_hint }, Doing::Wait { attempt: current, .. })
+    pub fn on(
+        &mut self,
+        event: Event,
+        now: u64,
+        out: &mut Vec<Action>,
+    ) -> Option<(CallRequest, CallOutcome)> {
+        let ended = match (event, self.activity) {
+            (Event::Awake, Activity::Pause { until }) if now >= until => None,
+            (Event::Awake, Activity::Wait { until, .. }) if now >= until => Some(AttemptEnd::Silence),
+            (Event::Response { attempt, result, leader_hint }, Activity::Wait { attempt: current, .. })
                 if current == attempt =>
             {
-                Some(Ended::Answered(result, leader_hint))
+                Some(AttemptEnd::Answered(result, leader_hint))
             }
-            (Event::Broken { attempt, sent }, Doing::Wait { attempt: current, .. }) if current == attempt => {
-                Some(if sent { Ended::Silence } else { Ended::Unreachable })
+            (Event::Broken { attempt, sent }, Activity::Wait { attempt: current, .. })
+                if current == attempt =>
+            {
+                Some(if sent { AttemptEnd::Silence } else { AttemptEnd::Unreachable })
             }
             _ => return None,
         };
-        let (_, course) = self.call.as_mut()?;
+        let (_, retry_state) = self.call.as_mut()?;
         let ending = match ended {
-            Some(Ended::Answered(CallResult::Done { reply, index }, leader)) => {
-                course.heard(&self.endpoints, leader);
-                Ending::Done { reply, index }
+            Some(AttemptEnd::Answered(CallResult::Done { reply, index }, leader)) => {
+                retry_state.heard(&self.endpoints, leader);
+                CallOutcome::Done { reply, index }
             }
             ended => {
-                let next = ended.map(|ended| course.settle(ended, now, &self.endpoints));
+                let next = ended.map(|ended| retry_state.settle(ended, now, &self.endpoints));
                 let outcome = match next {
                     Some(Next::AgainAt(at)) if at > now => {
-                        self.doing = Doing::Pause { until: at };
+                        self.activity = Activity::Pause { until: at };
                         out.push(Action::Wake { at_us: at });
                         return None;
                     }
@@ -176,15 +185,15 @@ impl Caller {
                     Some(Next::AgainAt(_)) | None => self.attempt(now, out)?,
                 };
                 match outcome {
-                    Outcome::Refused(reason) => Ending::Refused(reason),
-                    Outcome::NotApplied(_) => Ending::NotApplied,
-                    Outcome::Unknown(_) | Outcome::Done { .. } => Ending::Unknown,
+                    Outcome::Refused(reason) => CallOutcome::Refused(reason),
+                    Outcome::NotApplied(_) => CallOutcome::NotApplied,
+                    Outcome::Unknown(_) | Outcome::Done { .. } => CallOutcome::Unknown,
                 }
             }
         };
-        self.doing = Doing::Free;
-        let (asked, _) = self.call.take()?;
-        Some((asked, ending))
+        self.activity = Activity::Free;
+        let (pending, _) = self.call.take()?;
+        Some((pending, ending))
     }
 }
 

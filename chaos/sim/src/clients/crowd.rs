@@ -9,26 +9,26 @@ const DRAW: u64 = 1 << 40;
 const HALL: u64 = 2 << 40;
 const EXCHANGE: u64 = 3 << 40;
 const DESKS: u64 = 4 << 40;
-/// The percentage of runs with a hall. `EXCHANGES` is the percentage with channels.
-const HALLS: u64 = 30;
-const EXCHANGES: u64 = 30;
+/// The percentage of runs with a hall. `EXCHANGE_PERCENT` is the percentage with channels.
+const HALL_PERCENT: u64 = 30;
+const EXCHANGE_PERCENT: u64 = 30;
 /// The percentage of runs with officers who compete for visitors.
-const DESKS_TOO: u64 = 25;
+const DESKS_PERCENT: u64 = 25;
 
-pub struct Crowd {
+pub struct AllClients {
     pub officers: Population,
     pub hall: Option<Hall>,
     pub exchange: Option<Exchange>,
     pub desks: Option<Population>,
 }
 
-impl Crowd {
+impl AllClients {
     /// Adds further clients to the officers. The choice depends only on the seed and does not affect the
     /// officers.
     pub fn draw(seed: u64, nodes: &[NodeId], officers: Population) -> Self {
         let mut random = Random::new(seed, DRAW);
-        let (hall, exchange) = (random.percent(HALLS), random.percent(EXCHANGES));
-        let desks = random.percent(DESKS_TOO);
+        let (hall, exchange) = (random.percent(HALL_PERCENT), random.percent(EXCHANGE_PERCENT));
+        let desks = random.percent(DESKS_PERCENT);
         Self {
             officers,
             hall: hall.then(|| Hall::new(seed, nodes, HALL)),
@@ -50,7 +50,7 @@ impl Crowd {
     }
 }
 
-impl Clients for Crowd {
+impl Clients for AllClients {
     fn count(&self) -> usize {
         let desks = self.desks.as_ref().map_or(0, Population::count);
         self.officers.count() + self.halls() + self.exchanges() + desks

@@ -6,7 +6,7 @@ use super::{fixtures, random::Random, workload::Workload};
 use okno_checks::history::{Call, Destination, Phase, Purpose, TicketName};
 
 /// The target number of open tickets. It is small so that windows contend for them.
-const FEW: usize = 5;
+const OPEN_TICKETS: usize = 5;
 
 pub fn workload(seed: u64, stream: u64) -> Workload {
     let mut random = Random::new(seed, stream);
@@ -19,13 +19,13 @@ pub fn workload(seed: u64, stream: u64) -> Workload {
         deadline_us: random.within(3, 20) * 1_000_000,
         impatient: random.within(0, 4),
         replays: random.within(0, 6),
-        wrong: 0,
+        invalid: 0,
         weights: [0; 7],
     }
 }
 
 /// Chooses the next call, given the tickets that any client has seen.
-pub fn wish(tickets: &[(TicketName, Phase)], random: &mut Random) -> Call {
+pub fn next_call(tickets: &[(TicketName, Phase)], random: &mut Random) -> Call {
     let open = |(_, phase): &&(TicketName, Phase)| !matches!(phase, Phase::Finished(_));
     let live: Vec<&(TicketName, Phase)> = tickets.iter().filter(open).collect();
     let window = (*random.one_of(&fixtures::WINDOWS).unwrap_or(&"1")).to_owned();
@@ -36,7 +36,7 @@ pub fn wish(tickets: &[(TicketName, Phase)], random: &mut Random) -> Call {
     if draw < 12 {
         return of_window(window, random);
     }
-    if live.len() < FEW && random.percent(35) || live.is_empty() {
+    if live.len() < OPEN_TICKETS && random.percent(35) || live.is_empty() {
         return take(random);
     }
     let held = live

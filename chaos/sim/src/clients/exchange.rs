@@ -12,23 +12,23 @@
 //!   left.
 
 use super::{
-    caller::{Asked, Caller, Ending},
+    caller::{CallOutcome, CallRequest, Caller},
     fixtures, places,
     random::Random,
 };
-use crate::port::{Action, Event, NodeId, SAID, Up, Word};
+use crate::port::{Action, Event, NOTICE_ATTEMPT, NodeId, Notice, StreamMessage};
 use okno_domain::{
     case,
     channel::{
-        Command, Exchanged, MessageState, Mode, NewLetter, Reply, Said, Settled, SubAsk, Take, Token,
-        Verdict, Which,
+        Command, Exchanged, MessageState, Mode, NewInbound, NewSubRequest, Reply, Selection, Settled, Take,
+        Token, Verdict, VerdictKind,
     },
     entity::{EntityRef, Kind, Principal},
     exchange::Content,
     ids,
     registry::{AnyCommand, AnyReply},
 };
-use okno_runtime::channels::Delivered;
+use okno_runtime::channels::DeliveryRef;
 use std::collections::VecDeque;
 
 /// The maximum number of cases in a run, which bounds the final reads.
@@ -37,7 +37,7 @@ const CASES_MAX: usize = 8;
 const OLD_MAX: usize = 24;
 const REPEATS_MAX: usize = 6;
 /// The number of distinct external ids of inbound messages. It is small so that some repeat.
-const LETTERS_MAX: u64 = 12;
+const INBOUND_IDS_MAX: u64 = 12;
 /// The range of downtimes of a crashed connector.
 const AWAY_US: (u64, u64) = (600_000, 4_000_000);
 /// The range of pauses between calls of an idle connector, and of all clients during wind-down.
@@ -48,21 +48,21 @@ const HEARTBEAT_US: u64 = 300_000;
 const TAKE_MAX: u64 = 4;
 /// The range of expiry times of nested requests. Expiry is the only thing that ends requests that wait for
 /// each other.
-const WITHIN_MS: (u64, u64) = (200, 3_000);
+const NESTED_EXPIRY_MS: (u64, u64) = (200, 3_000);
 /// One more than the number of nested requests that a message may make.
 const TOO_MANY: u64 = 9;
 /// A random draw (out of 100) that selects a failure verdict.
-const FAILS: u64 = 70;
+const FAIL_DRAW: u64 = 70;
 /// A channel that does not exist.
 const NO_CHANNEL: &str = "nowhere";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Role {
-    Asker(usize),
+    Requester(usize),
     Connector(usize),
     /// The administrator, who pauses and resumes channels, redrives dead letters, and discards them at the
     /// end.
-    Keeper,
+    Administrator,
 }
 
 /// A delivery that a connector is working on.
@@ -73,7 +73,7 @@ struct Delivery {
     due_us: u64,
     depth: u8,
     /// True if nested requests were already made for this delivery.
-    asked: bool,
+    requested: bool,
 }
 
 struct Actor {
@@ -84,7 +84,7 @@ struct Actor {
     held: Vec<Delivery>,
     /// The node a connector is attached to, and the time of its next heartbeat.
     stream: Option<(NodeId, u64)>,
-    repeats: VecDeque<Asked>,
+    repeats: VecDeque<CallRequest>,
 }
 
 #[derive(Debug, Clone)]
@@ -101,11 +101,11 @@ pub struct Exchange {
     /// Recent deliveries to any connector, used to forge verdicts.
     old: VecDeque<(String, Token)>,
     think_us: (u64, u64),
-    /// The percentage chance of a forged verdict. `deaths` is the chance of a crash.
-    lies: u64,
-    deaths: u64,
+    /// The percentage chance of a forged verdict. `crashes` is the chance of a crash.
+    forgeries: u64,
+    crashes: u64,
     /// The percentage chance that a connector makes nested requests first.
-    asks: u64,
+    nested_chance: u64,
     /// The percentage chance that the external system is down.
     down: u64,
     bodies: u64,
@@ -115,9 +115,9 @@ pub struct Exchange {
 impl Exchange {
     pub fn new(seed: u64, nodes: &[u64], stream: u64) -> Self {
         let mut random = Random::new(seed, stream);
-        let askers = (0..places::ASKERS.len()).map(Role::Asker);
+        let requesters = (0..places::REQUESTERS.len()).map(Role::Requester);
         let connectors = (0..places::CONNECTORS.len()).map(Role::Connector);
-        let roles = askers.chain(connectors).chain([Role::Keeper]);
+        let roles = requesters.chain(connectors).chain([Role::Administrator]);
         let actors = roles
             .zip(1..)
             .map(|(role, own)| Actor {
@@ -136,9 +136,9 @@ impl Exchange {
             cases: Vec::new(),
             old: VecDeque::new(),
             think_us: (1_000 * hurry, 12_000 * hurry),
-            lies: random.within(2, 14),
-            deaths: random.within(0, 6),
-            asks: random.within(4, 24),
+            forgeries: random.within(2, 14),
+            crashes: random.within(0, 6),
+            nested_chance: random.within(4, 24),
             down: if random.percent(30) { random.within(30, 70) } else { 0 },
             bodies: 0,
             winding_down: false,
@@ -167,13 +167,13 @@ impl Exchange {
         if now < self.actors[at].away_until {
             return;
         }
-        if matches!(event, Event::Broken { attempt: SAID, .. }) {
+        if matches!(event, Event::Broken { attempt: NOTICE_ATTEMPT, .. }) {
             // The stream ended, so the connector reattaches to any node that responds.
             self.actors[at].stream = None;
         }
-        self.attend(at, now, out);
-        if let Some((asked, ending)) = self.actors[at].caller.on(event, now, out) {
-            self.ended(at, asked, &ending, now, out);
+        self.maintain_stream(at, now, out);
+        if let Some((requested, ending)) = self.actors[at].caller.on(event, now, out) {
+            self.ended(at, requested, &ending, now, out);
         }
         let actor = &self.actors[at];
         if actor.caller.is_free() && now >= actor.rest_until {
@@ -182,7 +182,7 @@ impl Exchange {
     }
 
     /// Maintains a connector's stream to the node that its calls go to, and occasionally breaks it at random.
-    fn attend(&mut self, at: usize, now: u64, out: &mut Vec<Action>) {
+    fn maintain_stream(&mut self, at: usize, now: u64, out: &mut Vec<Action>) {
         let Actor { role, caller, stream, .. } = &mut self.actors[at];
         if !matches!(role, Role::Connector(_)) {
             return;
@@ -191,20 +191,20 @@ impl Exchange {
         match *stream {
             Some((_, next)) if now < next => return,
             Some((own, _)) if own != node || caller.random.percent(8) => {
-                self.say(at, own, Up::End { goodbye: false }, out);
+                self.notify(at, own, StreamMessage::End { goodbye: false }, out);
             }
             _ => {}
         }
-        self.say(at, node, Up::Heartbeat, out);
+        self.notify(at, node, StreamMessage::Heartbeat, out);
         let next = now + HEARTBEAT_US;
         self.actors[at].stream = Some((node, next));
         out.push(Action::Wake { at_us: next });
     }
 
-    fn say(&self, at: usize, node: NodeId, up: Up, out: &mut Vec<Action>) {
+    fn notify(&self, at: usize, node: NodeId, up: StreamMessage, out: &mut Vec<Action>) {
         let Role::Connector(own) = self.actors[at].role else { return };
         let (connector, channel) = places::CONNECTORS[own];
-        out.push(Action::Tell { node, word: Word::Stream { channel, connector, up } });
+        out.push(Action::Notify { node, notice: Notice::Stream { channel, connector, up } });
     }
 
     fn rest(&mut self, at: usize, now: u64, (from, to): (u64, u64), out: &mut Vec<Action>) {
@@ -213,48 +213,62 @@ impl Exchange {
         out.push(Action::Wake { at_us: actor.rest_until });
     }
 
-    fn ended(&mut self, at: usize, asked: Asked, ending: &Ending, now: u64, out: &mut Vec<Action>) {
+    fn ended(
+        &mut self,
+        at: usize,
+        requested: CallRequest,
+        ending: &CallOutcome,
+        now: u64,
+        out: &mut Vec<Action>,
+    ) {
         let mut pause = if self.winding_down { QUIET_US } else { self.think_us };
         match ending {
-            Ending::Done { reply: AnyReply::Channel(Reply::Exchanged(exchanged)), .. } => {
+            CallOutcome::Done { reply: AnyReply::Channel(Reply::Exchanged(exchanged)), .. } => {
                 let nothing = exchanged.handed.is_empty() && self.actors[at].held.is_empty();
-                self.took(at, &asked, exchanged, now, out);
+                self.on_exchanged(at, &requested, exchanged, now, out);
                 if nothing {
                     pause = QUIET_US;
                 }
             }
-            Ending::Done { reply: AnyReply::Case(reply), .. } => self.learn(&asked.target.id, reply),
+            CallOutcome::Done { reply: AnyReply::Case(reply), .. } => self.learn(&requested.target.id, reply),
             // A refused verdict means that the connector has lost the delivery.
-            Ending::Refused(_) => {
-                if let AnyCommand::Channel(Command::Exchange { verdicts, .. }) = &asked.command {
+            CallOutcome::Refused(_) => {
+                if let AnyCommand::Channel(Command::Exchange { verdicts, .. }) = &requested.command {
                     for verdict in verdicts {
                         self.actors[at].held.retain(|own| own.token != verdict.token);
                     }
                 }
-                if let AnyCommand::Case(case::Command::Open(_)) = &asked.command {
-                    self.cases.retain(|case| case.id != asked.target.id || case.accepted);
+                if let AnyCommand::Case(case::Command::Open(_)) = &requested.command {
+                    self.cases.retain(|case| case.id != requested.target.id || case.accepted);
                 }
             }
-            Ending::Done { .. } | Ending::NotApplied | Ending::Unknown => {}
+            CallOutcome::Done { .. } | CallOutcome::NotApplied | CallOutcome::Unknown => {}
         }
         let actor = &mut self.actors[at];
         if actor.repeats.len() >= REPEATS_MAX {
             actor.repeats.pop_front();
         }
-        if !matches!(ending, Ending::NotApplied) {
-            actor.repeats.push_back(asked);
+        if !matches!(ending, CallOutcome::NotApplied) {
+            actor.repeats.push_back(requested);
         }
         self.rest(at, now, pause, out);
     }
 
     /// Handles the response to a connector's call: drops the settled deliveries and holds the newly
     /// dispatched ones.
-    fn took(&mut self, at: usize, asked: &Asked, exchanged: &Exchanged, now: u64, out: &mut Vec<Action>) {
-        let AnyCommand::Channel(Command::Exchange { verdicts, .. }) = &asked.command else { return };
+    fn on_exchanged(
+        &mut self,
+        at: usize,
+        requested: &CallRequest,
+        exchanged: &Exchanged,
+        now: u64,
+        out: &mut Vec<Action>,
+    ) {
+        let AnyCommand::Channel(Command::Exchange { verdicts, .. }) = &requested.command else { return };
         let Self { actors, old, .. } = self;
         let Actor { caller, held, stream, .. } = &mut actors[at];
         for (verdict, Settled { reason, .. }) in verdicts.iter().zip(&exchanged.results) {
-            let goes_on = matches!(verdict.said, Said::Progress { .. }) && reason.is_empty();
+            let goes_on = matches!(verdict.said, VerdictKind::Progress { .. }) && reason.is_empty();
             if !goes_on {
                 held.retain(|delivery| delivery.token != verdict.token);
             }
@@ -281,14 +295,14 @@ impl Exchange {
                 token,
                 due_us,
                 depth: message.depth,
-                asked: !message.subs.is_empty(),
+                requested: !message.subs.is_empty(),
             });
-            arrived.push(Delivered { id: message.id.clone(), token });
+            arrived.push(DeliveryRef { id: message.id.clone(), token });
         }
         // Sometimes deliveries are not acknowledged, as if they had not arrived.
         if !arrived.is_empty() && !caller.random.percent(20) {
             let node = stream.map_or_else(|| caller.node(now), |(node, _)| node);
-            self.say(at, node, Up::Acknowledgement(arrived), out);
+            self.notify(at, node, StreamMessage::Acknowledgement(arrived), out);
         }
     }
 
@@ -307,17 +321,17 @@ impl Exchange {
     fn act(&mut self, at: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
         let role = self.actors[at].role;
         let again = !self.winding_down && self.actors[at].caller.random.percent(5);
-        if again && let Some(asked) = self.actors[at].repeats.pop_front() {
-            return self.actors[at].caller.call(asked, now, out);
+        if again && let Some(requested) = self.actors[at].repeats.pop_front() {
+            return self.actors[at].caller.call(requested, now, out);
         }
         match role {
-            Role::Asker(own) => {
+            Role::Requester(own) => {
                 if !self.winding_down {
-                    self.ask(at, own, now, wall_ms, out);
+                    self.act_as_officer(at, own, now, wall_ms, out);
                 }
             }
             Role::Connector(own) => self.work(at, own, now, wall_ms, out),
-            Role::Keeper => self.look_after(at, now, wall_ms, out),
+            Role::Administrator => self.administer(at, now, wall_ms, out),
         }
     }
 
@@ -328,8 +342,8 @@ impl Exchange {
 
     /// Makes an officer's next call: opens or accepts a case, sends an outbound request, or occasionally
     /// cancels a request or withdraws the case.
-    fn ask(&mut self, at: usize, own: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
-        let principal = Principal { kind: "operator".into(), id: places::ASKERS[own].into() };
+    fn act_as_officer(&mut self, at: usize, own: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
+        let principal = Principal { kind: "operator".into(), id: places::REQUESTERS[own].into() };
         let request = self.actors[at].caller.request(wall_ms);
         let live: Vec<KnownCase> = self.cases.iter().filter(|case| !case.over).cloned().collect();
         let random = &mut self.actors[at].caller.random;
@@ -341,20 +355,20 @@ impl Exchange {
             let id = ids::case_id(&principal, request);
             self.cases.push(KnownCase { id: id.clone(), accepted: false, over: false });
             let opening =
-                case::Opening::new(places::HALLS[0], places::ASKING_SERVICE, [fixtures::applicant()]);
+                case::Opening::new(places::HALLS[0], places::REQUESTING_SERVICE, [fixtures::applicant()]);
             let target = EntityRef { kind: Kind::Case, id };
-            let asked = Asked::new(principal, target, AnyCommand::Case(opening.into()), request);
-            return self.actors[at].caller.call(asked, now, out);
+            let requested = CallRequest::new(principal, target, AnyCommand::Case(opening.into()), request);
+            return self.actors[at].caller.call(requested, now, out);
         };
         let (draw, key) = (random.below(100), random.below(3));
-        let (code, count) = places::ASKS[random.index(places::ASKS.len())];
+        let (code, count) = places::OUTBOUND_REQUESTS[random.index(places::OUTBOUND_REQUESTS.len())];
         let asking = u32::try_from(random.within(1, 6)).unwrap_or(1);
         let command = match draw {
             _ if !case.accepted => case::Command::Advance { step: case::Step::Accept },
             0 => case::Command::Advance { step: case::Step::Withdraw { reason: String::new() } },
             1..=6 => case::Command::GiveUpAsk { asking },
             _ => {
-                let body = |n: usize, this: &mut Self| case::AskBody {
+                let body = |n: usize, this: &mut Self| case::RequestBody {
                     subject: format!("справка {n}"),
                     key: if key == 0 { String::new() } else { format!("key-{key}") },
                     body: this.content("question"),
@@ -364,24 +378,24 @@ impl Exchange {
             }
         };
         let target = EntityRef { kind: Kind::Case, id: case.id };
-        let asked = Asked::new(principal, target, AnyCommand::Case(command), request);
-        self.actors[at].caller.call(asked, now, out);
+        let requested = CallRequest::new(principal, target, AnyCommand::Case(command), request);
+        self.actors[at].caller.call(requested, now, out);
     }
 
     fn work(&mut self, at: usize, own: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
         let (connector, channel) = places::CONNECTORS[own];
         let honest = self.winding_down;
         let random = &mut self.actors[at].caller.random;
-        if !honest && random.percent(self.deaths) {
+        if !honest && random.percent(self.crashes) {
             return self.die(at, now, out);
         }
         let command = match random.below(100) {
-            0..=6 if !honest => self.letters(at),
+            0..=6 if !honest => self.inbound_messages(at),
             draw => {
                 let mut verdicts = self.verdicts(at, now);
-                let lie = self.actors[at].caller.random.percent(self.lies);
-                if !honest && lie {
-                    verdicts.extend(self.lie(at));
+                let forge = self.actors[at].caller.random.percent(self.forgeries);
+                if !honest && forge {
+                    verdicts.extend(self.forge(at));
                 }
                 let random = &mut self.actors[at].caller.random;
                 let messages = if draw < 90 { random.within(1, TAKE_MAX) } else { 0 };
@@ -391,8 +405,9 @@ impl Exchange {
         };
         let principal = Principal { kind: "connector".into(), id: connector.into() };
         let request = self.actors[at].caller.request(wall_ms);
-        let asked = Asked::new(principal, places::channel(channel), AnyCommand::Channel(command), request);
-        self.actors[at].caller.call(asked, now, out);
+        let requested =
+            CallRequest::new(principal, places::channel(channel), AnyCommand::Channel(command), request);
+        self.actors[at].caller.call(requested, now, out);
     }
 
     fn die(&mut self, at: usize, now: u64, out: &mut Vec<Action>) {
@@ -401,7 +416,7 @@ impl Exchange {
         if let Some((node, _)) = self.actors[at].stream.take() {
             let how = self.actors[at].caller.random.below(3);
             if how < 2 {
-                self.say(at, node, Up::End { goodbye: how == 0 }, out);
+                self.notify(at, node, StreamMessage::End { goodbye: how == 0 }, out);
             }
         }
         let actor = &mut self.actors[at];
@@ -419,26 +434,30 @@ impl Exchange {
             self.actors[at].held.iter().filter(|own| own.due_us <= now || honest).cloned().collect();
         due.into_iter()
             .map(|delivery| {
-                if !honest && let Some(said) = self.others_first(at, &delivery) {
+                if !honest && let Some(said) = self.nested_requests(at, &delivery) {
                     return Verdict { id: delivery.id, token: delivery.token, said };
                 }
                 let Delivery { id, token, .. } = delivery;
                 let random = &mut self.actors[at].caller.random;
                 let draw = match random.below(100) {
                     _ if honest => 0,
-                    _ if random.percent(self.down) => FAILS,
+                    _ if random.percent(self.down) => FAIL_DRAW,
                     draw => draw,
                 };
                 let said = match draw {
-                    0..=59 => Said::Complete { summary: "да".into(), body: Some(self.content("answer")) },
-                    60..=64 => Said::Complete { summary: String::new(), body: None },
-                    65..=82 => Said::Fail {
+                    0..=59 => {
+                        VerdictKind::Complete { summary: "да".into(), body: Some(self.content("answer")) }
+                    }
+                    60..=64 => VerdictKind::Complete { summary: String::new(), body: None },
+                    65..=82 => VerdictKind::Fail {
                         reason: "занято".into(),
                         retry_after_ms: (draw % 3 == 0).then_some(draw * 3),
                         body: (draw % 2 == 0).then(|| self.content("busy")),
                     },
-                    83..=88 => Said::Reject { reason: "нет".into(), body: Some(self.content("no")) },
-                    _ => Said::Progress { text: "идёт".into() },
+                    83..=88 => {
+                        VerdictKind::Reject { reason: "нет".into(), body: Some(self.content("no")) }
+                    }
+                    _ => VerdictKind::Progress { text: "идёт".into() },
                 };
                 Verdict { id, token, said }
             })
@@ -447,25 +466,25 @@ impl Exchange {
 
     /// Randomly makes nested requests to other channels. Some are invalid: too many, to its own channel, or
     /// to a nonexistent one.
-    fn others_first(&mut self, at: usize, delivery: &Delivery) -> Option<Said> {
+    fn nested_requests(&mut self, at: usize, delivery: &Delivery) -> Option<VerdictKind> {
         let Role::Connector(own) = self.actors[at].role else { return None };
         let (_, channel) = places::CONNECTORS[own];
         let random = &mut self.actors[at].caller.random;
         // Nested requests are likelier to nest further, so that runs reach the depth limit. A delivery that
         // already made some occasionally makes more.
-        let chance = match (delivery.asked, delivery.depth) {
-            (true, _) => self.asks / 4,
-            (false, depth) => self.asks << depth,
+        let chance = match (delivery.requested, delivery.depth) {
+            (true, _) => self.nested_chance / 4,
+            (false, depth) => self.nested_chance << depth,
         };
         if !random.percent(chance) {
             return None;
         }
         let count = if random.percent(4) { TOO_MANY } else { random.within(1, 3) };
-        let requests = (0..count).map(|_| self.within(at, channel)).collect();
-        Some(Said::Ask { requests })
+        let requests = (0..count).map(|_| self.nested_request(at, channel)).collect();
+        Some(VerdictKind::Ask { requests })
     }
 
-    fn within(&mut self, at: usize, own: &str) -> SubAsk {
+    fn nested_request(&mut self, at: usize, own: &str) -> NewSubRequest {
         let body = self.content("question within");
         let random = &mut self.actors[at].caller.random;
         let other = places::CHANNELS[usize::from(own == places::CHANNELS[0])];
@@ -478,11 +497,11 @@ impl Exchange {
             0 => String::new(),
             key => format!("key-{key}"),
         };
-        let span = u32::try_from(random.within(WITHIN_MS.0, WITHIN_MS.1)).unwrap_or(1);
+        let span = u32::try_from(random.within(NESTED_EXPIRY_MS.0, NESTED_EXPIRY_MS.1)).unwrap_or(1);
         // A request without a key waits only for a connector, so it may omit the expiry (which defaults to a
         // day).
         let expires_ms = (!key.is_empty() || random.percent(70)).then_some(span);
-        SubAsk {
+        NewSubRequest {
             channel: channel.into(),
             kind: "extract".into(),
             key,
@@ -493,7 +512,7 @@ impl Exchange {
     }
 
     /// Forges an invalid verdict on a delivery that the connector never held or no longer holds.
-    fn lie(&mut self, at: usize) -> Option<Verdict> {
+    fn forge(&mut self, at: usize) -> Option<Verdict> {
         let body = self.content("a lie");
         let random = &mut self.actors[at].caller.random;
         let (id, mut token) = random.one_of(self.old.make_contiguous()).cloned()?;
@@ -503,25 +522,25 @@ impl Exchange {
             _ => {}
         }
         let said = match random.below(3) {
-            0 => Said::Fail { reason: "ложь".into(), retry_after_ms: None, body: None },
-            _ => Said::Complete { summary: "ложь".into(), body: Some(body) },
+            0 => VerdictKind::Fail { reason: "ложь".into(), retry_after_ms: None, body: None },
+            _ => VerdictKind::Complete { summary: "ложь".into(), body: Some(body) },
         };
         Some(Verdict { id, token, said })
     }
 
     /// Builds a command that submits inbound messages. Some are repeats, a few with a different body.
-    fn letters(&mut self, at: usize) -> Command {
+    fn inbound_messages(&mut self, at: usize) -> Command {
         let case = self.actors[at].caller.random.one_of(&self.cases).map(|case| case.id.clone());
         let random = &mut self.actors[at].caller.random;
         let count = random.within(1, 2);
-        let letters = (0..count)
+        let inbound_messages = (0..count)
             .map(|_| {
-                let number = random.below(LETTERS_MAX);
+                let number = random.below(INBOUND_IDS_MAX);
                 let other = if random.percent(8) { " другое" } else { "" };
                 // A third of the messages never refer to a case. The others do if any case is known yet.
                 let about =
                     if number.is_multiple_of(3) { String::new() } else { case.clone().unwrap_or_default() };
-                NewLetter {
+                NewInbound {
                     outside_id: format!("вх-{number}"),
                     about,
                     kind: "notice".into(),
@@ -530,13 +549,13 @@ impl Exchange {
                 }
             })
             .collect();
-        Command::Receive { letters }
+        Command::Receive { letters: inbound_messages }
     }
 
-    fn look_after(&mut self, at: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
+    fn administer(&mut self, at: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
         let caller = &mut self.actors[at].caller;
         let channel = places::CHANNELS[caller.random.index(places::CHANNELS.len())];
-        let which = Which::Oldest(u16::try_from(caller.random.within(1, 8)).unwrap_or(1));
+        let which = Selection::Oldest(u16::try_from(caller.random.within(1, 8)).unwrap_or(1));
         let command = match (self.winding_down, caller.random.below(10)) {
             (true, 0..=4) => Command::Steer { mode: Mode::Open, reason: String::new() },
             (true, _) => Command::Discard { which, reason: "закрыто".into() },
@@ -548,7 +567,8 @@ impl Exchange {
         };
         let request = caller.request(wall_ms);
         let target = places::channel(channel);
-        let asked = Asked::new(fixtures::administrator(), target, AnyCommand::Channel(command), request);
-        caller.call(asked, now, out);
+        let requested =
+            CallRequest::new(fixtures::administrator(), target, AnyCommand::Channel(command), request);
+        caller.call(requested, now, out);
     }
 }

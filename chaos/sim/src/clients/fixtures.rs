@@ -21,7 +21,7 @@ pub const OFFICES: [&str; 2] = ["gornaya", "tikhaya"];
 /// The office whose officers compete for the same visitors with every window operation ([`super::desks`]).
 pub const DESKS: &str = "desks";
 /// The number of officers in the [`DESKS`] office.
-pub const DESKS_CLIENTS: usize = OF_ONE_OFFICE as usize;
+pub const DESKS_CLIENTS: usize = SINGLE_OFFICE_CLIENT as usize;
 pub const CALLS_BEFORE_NO_SHOW: u8 = 2;
 /// The windows of every office. The last one serves only the ticket prefix of the first service.
 pub const WINDOWS: [&str; 3] = ["1", "2", "3"];
@@ -34,7 +34,7 @@ pub const CATEGORY: &str = "veterans";
 /// The maximum number of clients in a run, and the number of officers in the directory.
 pub const CLIENTS_MAX: usize = 12;
 /// The index of the client that works in only one office and is refused in the other.
-pub const OF_ONE_OFFICE: u32 = 3;
+pub const SINGLE_OFFICE_CLIENT: u32 = 3;
 
 /// Returns the principal that sets up the region.
 pub fn administrator() -> Principal {
@@ -47,7 +47,7 @@ pub fn officer(client: usize) -> Principal {
 }
 
 fn offices_of(client: usize) -> Vec<&'static str> {
-    if u32::try_from(client) == Ok(OF_ONE_OFFICE) {
+    if u32::try_from(client) == Ok(SINGLE_OFFICE_CLIENT) {
         OFFICES[..1].to_vec()
     } else {
         OFFICES.into_iter().chain([DESKS]).collect()
@@ -84,7 +84,7 @@ fn entries() -> Vec<directory::Command> {
             all.push(directory::Command::PutWindow(Window {
                 office: office.into(),
                 number: window.into(),
-                ticket_groups: letters_of(window).into_iter().map(String::from).collect(),
+                ticket_groups: prefixes_of(window).into_iter().map(String::from).collect(),
                 workstation: format!("ws-{office}-{window}"),
             }));
         }
@@ -106,7 +106,7 @@ fn entries() -> Vec<directory::Command> {
     all
 }
 
-fn letters_of(window: &str) -> Vec<char> {
+fn prefixes_of(window: &str) -> Vec<char> {
     if window == "3" { vec!['А'] } else { Vec::new() }
 }
 
@@ -147,7 +147,7 @@ pub fn setting(clocks: &[(u64, i64)], fastest: &[(u64, i64)]) -> Setting {
         suspensions: suspensions.iter().map(|code| (*code).to_owned()).collect(),
     };
     let office = OfficeSetting {
-        windows: WINDOWS.iter().map(|window| ((*window).to_owned(), letters_of(window))).collect(),
+        windows: WINDOWS.iter().map(|window| ((*window).to_owned(), prefixes_of(window))).collect(),
         categories: BTreeSet::from([CATEGORY.to_owned()]),
         fairness_ms: okno_checks::history::fairness_default_ms(),
         calls_before_no_show: 1,
@@ -169,7 +169,7 @@ pub fn setting(clocks: &[(u64, i64)], fastest: &[(u64, i64)]) -> Setting {
             .iter()
             .map(|(since, wall_ms)| (*since, super::translate::day(local_date(*wall_ms, OFFSET_MINUTES))))
             .collect(),
-        officers: BTreeMap::from([(OF_ONE_OFFICE, BTreeSet::from([OFFICES[0].to_owned()]))]),
+        officers: BTreeMap::from([(SINGLE_OFFICE_CLIENT, BTreeSet::from([OFFICES[0].to_owned()]))]),
         links_may_wait: false,
         recovered: false,
     }

@@ -11,11 +11,11 @@
 mod outside;
 
 use super::{
-    caller::{Asked, Caller, Ending},
+    caller::{CallOutcome, CallRequest, Caller},
     fixtures, places,
     random::Random,
 };
-use crate::port::{Action, Event, NodeId, SAID, Word};
+use crate::port::{Action, Event, NOTICE_ATTEMPT, NodeId, Notice};
 use okno_domain::{
     entity::Principal,
     queue::{self, BookingRef, Command, Destination, Purpose, TicketRef, TicketState, VisitOutcome},
@@ -30,11 +30,11 @@ const TICKETS_MAX: usize = 48;
 const BOOKINGS_MAX: usize = 12;
 const REPEATS_MAX: usize = 8;
 /// The interval between a workstation's heartbeats.
-const WORD_US: u64 = 300_000;
+const HEARTBEAT_US: u64 = 300_000;
 /// The range of downtimes of a crashed workstation.
 const AWAY_US: (u64, u64) = (1_500_000, 9_000_000);
 /// The range of a jump of all clocks, which simulates the passage of time.
-const PASS_MS: (u64, u64) = (8_000, 50_000);
+const JUMP_MS: (u64, u64) = (8_000, 50_000);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Role {
@@ -53,7 +53,7 @@ struct Station {
     away: Option<(u64, u64)>,
     /// The time at which the workstation last went up or down.
     since: u64,
-    next_word: u64,
+    next_heartbeat: u64,
     node: NodeId,
 }
 
@@ -63,21 +63,21 @@ struct Actor {
     rest_until: u64,
     station: Option<Station>,
     /// Finished calls, retained for resending.
-    repeats: VecDeque<Asked>,
+    repeats: VecDeque<CallRequest>,
 }
 
 #[derive(Debug, Clone)]
 struct Known {
     ticket: TicketRef,
     state: TicketState,
-    outside: Option<queue::OutsideName>,
+    outside: Option<queue::ExternalName>,
 }
 
 /// The actual status of a workstation: its window, whether it is up, and since when.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct StationSeen {
+pub struct StationStatus {
     pub window: &'static str,
-    pub lives: bool,
+    pub alive: bool,
     pub since_us: u64,
 }
 
@@ -88,10 +88,10 @@ pub struct Hall {
     actors: Vec<Actor>,
     tickets: Vec<Known>,
     bookings: Vec<BookingRef>,
-    outside: outside::Book,
+    outside: outside::OutsideState,
     think_us: (u64, u64),
     /// The percentage chance that a kiosk call also advances all clocks.
-    passes: u64,
+    jump_chance: u64,
     /// If true, the head closes the day during wind-down.
     closes_day: bool,
     winding_down: bool,
@@ -112,7 +112,7 @@ impl Hall {
                 let station = matches!(role, Role::Window(_)).then(|| Station {
                     away: None,
                     since: 0,
-                    next_word: 0,
+                    next_heartbeat: 0,
                     node: caller.node(0),
                 });
                 Actor { role, caller, rest_until: 0, station, repeats: VecDeque::new() }
@@ -125,9 +125,9 @@ impl Hall {
             actors,
             tickets: Vec::new(),
             bookings: Vec::new(),
-            outside: outside::Book::default(),
+            outside: outside::OutsideState::default(),
             think_us: (1_000 * hurry, 10_000 * hurry),
-            passes: random.within(3, 15),
+            jump_chance: random.within(3, 15),
             closes_day: random.percent(40),
             winding_down: false,
         }
@@ -138,12 +138,12 @@ impl Hall {
     }
 
     /// Returns the current status of all workstations.
-    pub fn stations(&self) -> impl Iterator<Item = StationSeen> {
+    pub fn stations(&self) -> impl Iterator<Item = StationStatus> {
         self.actors.iter().filter_map(|actor| {
             let Role::Window(at) = actor.role else { return None };
             let station = actor.station.as_ref()?;
             let window = places::WINDOWS[at];
-            Some(StationSeen { window, lives: station.away.is_none(), since_us: station.since })
+            Some(StationStatus { window, alive: station.away.is_none(), since_us: station.since })
         })
     }
 
@@ -160,16 +160,16 @@ impl Hall {
         if self.is_away(at, now) {
             return;
         }
-        if matches!(event, Event::Broken { attempt: SAID, .. }) {
+        if matches!(event, Event::Broken { attempt: NOTICE_ATTEMPT, .. }) {
             // The stream ended, so the workstation immediately reattaches to a random node.
             let Actor { station, caller, .. } = &mut self.actors[at];
             if let (Some(station), Some(node)) = (station, caller.random.one_of(&self.nodes)) {
-                (station.node, station.next_word) = (*node, 0);
+                (station.node, station.next_heartbeat) = (*node, 0);
             }
         }
-        self.say_so(at, now, out);
-        if let Some((asked, ending)) = self.actors[at].caller.on(event, now, out) {
-            self.ended(at, asked, ending, now, out);
+        self.heartbeat(at, now, out);
+        if let Some((pending, ending)) = self.actors[at].caller.on(event, now, out) {
+            self.ended(at, pending, ending, now, out);
         }
         let actor = &self.actors[at];
         if actor.caller.is_free() && now >= actor.rest_until {
@@ -187,18 +187,18 @@ impl Hall {
             Some((_, until)) if now < until || winding_down => true,
             Some(_) => {
                 let node = caller.node(now);
-                *station = Station { away: None, since: now, next_word: 0, node };
+                *station = Station { away: None, since: now, next_heartbeat: 0, node };
                 false
             }
             None => false,
         }
     }
 
-    fn say_so(&mut self, at: usize, now: u64, out: &mut Vec<Action>) {
+    fn heartbeat(&mut self, at: usize, now: u64, out: &mut Vec<Action>) {
         let office = self.office;
         let Actor { station, caller, role, .. } = &mut self.actors[at];
         let (Some(station), Role::Window(window)) = (station, *role) else { return };
-        if now < station.next_word {
+        if now < station.next_heartbeat {
             return;
         }
         // The stream occasionally moves to the node that calls currently go to, which also takes it off a
@@ -207,21 +207,28 @@ impl Hall {
             station.node = caller.node(now);
         }
         let workstation = places::workstation(office, places::WINDOWS[window]).id;
-        out.push(Action::Tell { node: station.node, word: Word::Here { workstation } });
-        station.next_word = now + WORD_US;
-        out.push(Action::Wake { at_us: station.next_word });
+        out.push(Action::Notify { node: station.node, notice: Notice::Heartbeat { workstation } });
+        station.next_heartbeat = now + HEARTBEAT_US;
+        out.push(Action::Wake { at_us: station.next_heartbeat });
     }
 
-    fn ended(&mut self, at: usize, asked: Asked, ending: Ending, now: u64, out: &mut Vec<Action>) {
-        if let Ending::Done { reply: AnyReply::Queue(reply), .. } = &ending {
+    fn ended(
+        &mut self,
+        at: usize,
+        pending: CallRequest,
+        ending: CallOutcome,
+        now: u64,
+        out: &mut Vec<Action>,
+    ) {
+        if let CallOutcome::Done { reply: AnyReply::Queue(reply), .. } = &ending {
             self.learn(reply);
         }
         let actor = &mut self.actors[at];
         if actor.repeats.len() >= REPEATS_MAX {
             actor.repeats.pop_front();
         }
-        if !matches!(ending, Ending::NotApplied) {
-            actor.repeats.push_back(asked);
+        if !matches!(ending, CallOutcome::NotApplied) {
+            actor.repeats.push_back(pending);
         }
         let pause = actor.caller.random.within(self.think_us.0, self.think_us.1);
         actor.rest_until = now + pause;
@@ -270,20 +277,20 @@ impl Hall {
             }
         }
         if self.actors[at].caller.random.percent(6)
-            && let Some(asked) = self.actors[at].repeats.pop_front()
+            && let Some(pending) = self.actors[at].repeats.pop_front()
         {
-            return self.actors[at].caller.call(asked, now, out);
+            return self.actors[at].caller.call(pending, now, out);
         }
-        if role == Role::Kiosk && self.actors[at].caller.random.percent(self.passes) {
-            let ms = self.actors[at].caller.random.within(PASS_MS.0, PASS_MS.1);
-            out.push(Action::Pass { ms: i64::try_from(ms).unwrap_or(0) });
+        if role == Role::Kiosk && self.actors[at].caller.random.percent(self.jump_chance) {
+            let ms = self.actors[at].caller.random.within(JUMP_MS.0, JUMP_MS.1);
+            out.push(Action::AdvanceClocks { ms: i64::try_from(ms).unwrap_or(0) });
         }
         let (principal, command) = match role {
             Role::Kiosk => (places::kiosk(self.office), self.take(at)),
             Role::Window(window) => self.at_window(at, places::WINDOWS[window]),
             Role::Reception => self.reception(at, wall_ms),
             Role::Head => self.head(at),
-            Role::Outside => return self.tell(at, now, wall_ms, out),
+            Role::Outside => return self.report_outside(at, now, wall_ms, out),
         };
         self.call(at, principal, command, now, wall_ms, out);
     }
@@ -300,7 +307,7 @@ impl Hall {
         let caller = &mut self.actors[at].caller;
         let request: Uuid = caller.request(wall_ms);
         let target = places::queue(self.office);
-        caller.call(Asked::new(principal, target, AnyCommand::Queue(command), request), now, out);
+        caller.call(CallRequest::new(principal, target, AnyCommand::Queue(command), request), now, out);
     }
 
     /// Crashes a workstation. It restarts later, unless the run is winding down by then.
@@ -344,7 +351,7 @@ impl Hall {
         let own = window.to_owned();
         let principal = match random.percent(85) {
             true => places::workstation(self.office, window),
-            false => Principal { kind: "operator".into(), id: places::ASKERS[0].into() },
+            false => Principal { kind: "operator".into(), id: places::REQUESTERS[0].into() },
         };
         let to = match random.percent(50) {
             true => Destination::Window(other.clone()),

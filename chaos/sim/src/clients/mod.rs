@@ -29,10 +29,10 @@ use okno_checks::history::{
 };
 use okno_client::{Route, retry::REQUEST_ID_EXPIRED};
 use random::Random;
-use retry_state::{Ask, Course, Ended, Endpoints, Next, Patience};
+use retry_state::{AttemptEnd, Endpoints, Next, Payload, RetryState, Timeouts};
 use std::collections::{BTreeMap, VecDeque};
 use uuid::Uuid;
-use workload::{Beliefs, Wish, Workload};
+use workload::{Knowledge, NextCall, Workload};
 
 /// The number of requests per list that a client remembers for resending.
 const REMEMBERED_MAX: usize = 24;
@@ -43,15 +43,15 @@ const PATIENT_US: u64 = u64::MAX / 2;
 
 /// A past request, retained so that it can be resent.
 #[derive(Debug, Clone)]
-struct Asked {
+struct PastRequest {
     operation: usize,
-    ask: Ask,
+    payload: Payload,
     /// The number of attempts made with this request id across all calls.
     attempts: u32,
 }
 
 #[derive(Debug)]
-enum Doing {
+enum Activity {
     /// The client is idle until the given time.
     Rest { until: u64 },
     /// An attempt is in flight and times out at `until`.
@@ -64,14 +64,14 @@ enum Doing {
 
 #[derive(Debug)]
 struct Client {
-    doing: Doing,
-    course: Option<Course>,
+    activity: Activity,
+    retry_state: Option<RetryState>,
     endpoints: Endpoints,
     random: Random,
     /// Requests that succeeded or were refused.
-    settled: VecDeque<Asked>,
+    settled: VecDeque<PastRequest>,
     /// Requests whose outcome is unknown.
-    open: VecDeque<Asked>,
+    open: VecDeque<PastRequest>,
     /// The entities that the client has yet to read before it finishes, or `None` if its final reads have not
     /// begun.
     last_reads: Option<VecDeque<Subject>>,
@@ -81,7 +81,7 @@ struct Client {
 pub struct Population {
     workload: Workload,
     clients: Vec<Client>,
-    beliefs: Beliefs,
+    beliefs: Knowledge,
     operations: Vec<Operation>,
     /// The operation index of each abandoned attempt whose response may still arrive.
     given_up: BTreeMap<AttemptId, usize>,
@@ -94,22 +94,22 @@ pub struct Population {
 
 impl Population {
     pub fn new(seed: u64, nodes: &[NodeId], workload: Workload) -> Self {
-        Self::with(seed, nodes, workload, 0, Beliefs::new())
+        Self::with(seed, nodes, workload, 0, Knowledge::new())
     }
 
     /// Creates officers who compete for the visitors of one office, using random streams from `stream` on.
     pub fn of_desks(seed: u64, nodes: &[NodeId], stream: u64) -> Self {
-        Self::with(seed, nodes, desks::workload(seed, stream), stream + 1, Beliefs::of_desks())
+        Self::with(seed, nodes, desks::workload(seed, stream), stream + 1, Knowledge::of_desks())
     }
 
-    fn with(seed: u64, nodes: &[NodeId], workload: Workload, stream: u64, beliefs: Beliefs) -> Self {
+    fn with(seed: u64, nodes: &[NodeId], workload: Workload, stream: u64, beliefs: Knowledge) -> Self {
         let clients = (0..workload.clients)
             .map(|client| {
                 let mut random = Random::new(seed, stream + client as u64);
                 let route = [Route::Spread, Route::Follow, Route::Leader][client % 3];
                 Client {
-                    doing: Doing::Rest { until: 0 },
-                    course: None,
+                    activity: Activity::Rest { until: 0 },
+                    retry_state: None,
                     endpoints: Endpoints::new(nodes, random.index(nodes.len()), route),
                     random,
                     settled: VecDeque::new(),
@@ -135,7 +135,7 @@ impl Population {
     }
 
     /// Returns the clients' history. For `clocks` and `fastest` see [`fixtures::setting`]. `finals` is the
-    /// final state of the nodes' stores, from [`translate::final_of`].
+    /// final state of the nodes' stores, from [`translate::final_state`].
     pub fn history(self, clocks: &[(u64, i64)], fastest: &[(u64, i64)], finals: Vec<Final>) -> History {
         History { setting: fixtures::setting(clocks, fastest), operations: self.operations, finals }
     }
@@ -147,8 +147,8 @@ impl Population {
 
     /// Starts an idle client's next call.
     fn begin(&mut self, client: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
-        let Some((subject, call, ask, first_attempt)) = self.next_call(client, wall_ms) else {
-            self.clients[client].doing = Doing::Over;
+        let Some((subject, call, payload, first_attempt)) = self.next_call(client, wall_ms) else {
+            self.clients[client].activity = Activity::Over;
             return;
         };
         let ending = self.clients[client].last_reads.is_some();
@@ -158,9 +158,9 @@ impl Population {
             (false, true) => now + 1 + self.clients[client].random.below(IMPATIENCE_US),
             (false, false) => now + self.workload.deadline_us,
         };
-        let request = match &ask {
-            Ask::Command { request, .. } => Some(RequestId(request.as_u128())),
-            Ask::Read => None,
+        let request = match &payload {
+            Payload::Command { request, .. } => Some(RequestId(request.as_u128())),
+            Payload::Read => None,
         };
         let begun = self.moment(now);
         self.operations.push(Operation {
@@ -176,18 +176,18 @@ impl Population {
             late: Vec::new(),
         });
         let operation = self.operations.len() - 1;
-        let patience = Patience { deadline, attempt: self.workload.attempt_timeout_us, hangs_up: impatient };
+        let patience = Timeouts { deadline, attempt: self.workload.attempt_timeout_us, hangs_up: impatient };
         let jitter = self.clients[client].random.below(u64::MAX);
-        let course = Course::new(operation, ask, first_attempt, patience, jitter);
+        let retry_state = RetryState::new(operation, payload, first_attempt, patience, jitter);
         // Half of the clients imitate third-party programs that increment the attempt number on every
         // attempt.
-        self.clients[client].course = Some(course.counting_all(client % 2 == 1));
+        self.clients[client].retry_state = Some(retry_state.counting_all(client % 2 == 1));
         self.attempt(client, now, out);
     }
 
     /// Chooses a client's next call, returning its entity, call, request and first attempt number, or `None`
     /// if the client has finished.
-    fn next_call(&mut self, client: usize, wall_ms: i64) -> Option<(Subject, Call, Ask, u32)> {
+    fn next_call(&mut self, client: usize, wall_ms: i64) -> Option<(Subject, Call, Payload, u32)> {
         if self.winding_down {
             return self.last_call(client);
         }
@@ -196,16 +196,18 @@ impl Population {
         if random.percent(workload.replays) {
             let from = if open.is_empty() || random.percent(30) { &mut *settled } else { &mut *open };
             let place = random.index(from.len());
-            if let Some(asked) = from.remove(place) {
-                return Some(self.again(asked));
+            if let Some(past) = from.remove(place) {
+                return Some(self.resend(past));
             }
         }
-        if random.percent(workload.wrong) {
+        if random.percent(workload.invalid) {
             let used = settled
                 .iter()
-                .find(|asked| matches!(self.operations[asked.operation].outcome, Outcome::Done { .. }));
+                .find(|past| matches!(self.operations[past.operation].outcome, Outcome::Done { .. }));
             let (subject, call, request) = match used {
-                Some(Asked { operation, ask: Ask::Command { request, .. }, .. }) if random.percent(60) => {
+                Some(PastRequest { operation, payload: Payload::Command { request, .. }, .. })
+                    if random.percent(60) =>
+                {
                     (self.operations[*operation].entity.clone(), Call::ReuseRequest, *request)
                 }
                 _ => {
@@ -224,13 +226,13 @@ impl Population {
             };
             let command = translate::command(&call)?;
             let hash = random.bytes();
-            return Some((subject, call, Ask::Command { command, request, hash }, 1));
+            return Some((subject, call, Payload::Command { command, request, hash }, 1));
         }
         let millis = u64::try_from(wall_ms).unwrap_or(0);
         let request = uuid::Builder::from_unix_timestamp_millis(millis, &random.bytes()).into_uuid();
-        let (subject, call) = match self.beliefs.wish(workload, client, random) {
-            Wish::Of(subject, call) => (subject, call),
-            Wish::Open(call) => {
+        let (subject, call) = match self.beliefs.next_call(workload, client, random) {
+            NextCall::Of(subject, call) => (subject, call),
+            NextCall::Open(call) => {
                 let id = okno_domain::ids::case_id(&fixtures::officer(client), request);
                 // Other clients may address the case before it exists.
                 if random.percent(25) {
@@ -239,26 +241,26 @@ impl Population {
                 (Subject::Case(id), call)
             }
         };
-        let ask = match translate::command(&call) {
-            Some(command) => Ask::Command { command, request, hash: hash_of(request) },
-            None => Ask::Read,
+        let payload = match translate::command(&call) {
+            Some(command) => Payload::Command { command, request, hash: hash_of(request) },
+            None => Payload::Read,
         };
-        Some((subject, call, ask, 1))
+        Some((subject, call, payload, 1))
     }
 
     /// Builds a repeat of a past request, with the next attempt number.
-    fn again(&self, asked: Asked) -> (Subject, Call, Ask, u32) {
-        let operation = &self.operations[asked.operation];
-        (operation.entity.clone(), operation.call.clone(), asked.ask, asked.attempts + 1)
+    fn resend(&self, past: PastRequest) -> (Subject, Call, Payload, u32) {
+        let operation = &self.operations[past.operation];
+        (operation.entity.clone(), operation.call.clone(), past.payload, past.attempts + 1)
     }
 
     /// Chooses a client's next call during wind-down. The client resolves most of its unknown requests, then
     /// reads its share of the entities.
-    fn last_call(&mut self, client: usize) -> Option<(Subject, Call, Ask, u32)> {
-        while let Some(asked) = self.clients[client].open.pop_front() {
+    fn last_call(&mut self, client: usize) -> Option<(Subject, Call, Payload, u32)> {
+        while let Some(past) = self.clients[client].open.pop_front() {
             // Some requests stay unknown forever.
             if self.clients[client].random.percent(70) {
-                return Some(self.again(asked));
+                return Some(self.resend(past));
             }
         }
         let clients = self.clients.len();
@@ -273,23 +275,24 @@ impl Population {
             Subject::Case(_) => Call::ReadCase,
             Subject::Queue(_) => Call::ReadQueue,
         };
-        Some((subject, call, Ask::Read, 1))
+        Some((subject, call, Payload::Read, 1))
     }
 
     fn attempt(&mut self, client: usize, now: u64, out: &mut Vec<Action>) {
         let attempt = self.next_attempt;
-        let Client { course, endpoints, doing, .. } = &mut self.clients[client];
-        let Some(course) = course else { return };
-        let Some(retry_state::Attempt { node, number, timeout_ms, until }) = course.attempt(endpoints, now)
+        let Client { retry_state, endpoints, activity, .. } = &mut self.clients[client];
+        let Some(retry_state) = retry_state else { return };
+        let Some(retry_state::Attempt { node, number, timeout_ms, until }) =
+            retry_state.attempt(endpoints, now)
         else {
-            let outcome = course.outcome();
-            return self.over(client, outcome, now, out);
+            let outcome = retry_state.outcome();
+            return self.finish_call(client, outcome, now, out);
         };
         self.next_attempt += 1;
-        *doing = Doing::Wait { attempt, until };
-        let operation = &self.operations[course.operation];
-        out.push(match &course.ask {
-            Ask::Command { command, request, hash } => Action::Command {
+        *activity = Activity::Wait { attempt, until };
+        let operation = &self.operations[retry_state.operation];
+        out.push(match &retry_state.payload {
+            Payload::Command { command, request, hash } => Action::Command {
                 attempt,
                 node,
                 request: Box::new(CommandRequest {
@@ -303,7 +306,7 @@ impl Population {
                     timeout_ms,
                 }),
             },
-            Ask::Read => {
+            Payload::Read => {
                 let query: Box<dyn Query> = Box::new(translate::ReadEntity(operation.entity.clone()));
                 Action::Read { attempt, node, query }
             }
@@ -312,40 +315,40 @@ impl Population {
     }
 
     /// Handles the end of the current attempt by retrying or finishing the call.
-    fn ended(&mut self, client: usize, ended: Ended, now: u64, out: &mut Vec<Action>) {
-        let Client { course, endpoints, .. } = &mut self.clients[client];
-        let Some(under_way) = course else { return };
-        match under_way.settle(ended, now, endpoints) {
+    fn end_attempt(&mut self, client: usize, end_attempt: AttemptEnd, now: u64, out: &mut Vec<Action>) {
+        let Client { retry_state, endpoints, .. } = &mut self.clients[client];
+        let Some(under_way) = retry_state else { return };
+        match under_way.settle(end_attempt, now, endpoints) {
             Next::AgainAt(at) if at <= now => self.attempt(client, now, out),
             Next::AgainAt(at) => {
-                self.clients[client].doing = Doing::Pause { until: at };
+                self.clients[client].activity = Activity::Pause { until: at };
                 out.push(Action::Wake { at_us: at });
             }
-            Next::Over(outcome) => self.over(client, outcome, now, out),
+            Next::Over(outcome) => self.finish_call(client, outcome, now, out),
         }
     }
 
     /// Records the outcome of the current call and lets the client rest.
-    fn over(&mut self, client: usize, outcome: Outcome, now: u64, out: &mut Vec<Action>) {
-        if let Some(course) = self.clients[client].course.take() {
-            self.note(client, course, outcome, now);
+    fn finish_call(&mut self, client: usize, outcome: Outcome, now: u64, out: &mut Vec<Action>) {
+        if let Some(retry_state) = self.clients[client].retry_state.take() {
+            self.record(client, retry_state, outcome, now);
         }
         self.rest(client, now, out);
     }
 
-    fn note(&mut self, client: usize, course: Course, outcome: Outcome, now: u64) {
-        let ended = self.moment(now);
-        let operation = &mut self.operations[course.operation];
-        operation.ended = Some(ended);
-        operation.attempts = course.attempts();
+    fn record(&mut self, client: usize, retry_state: RetryState, outcome: Outcome, now: u64) {
+        let end_attempt = self.moment(now);
+        let operation = &mut self.operations[retry_state.operation];
+        operation.ended = Some(end_attempt);
+        operation.attempts = retry_state.attempts();
         operation.outcome = outcome;
         self.beliefs.learn(operation);
-        let Ask::Command { .. } = course.ask else { return };
+        let Payload::Command { .. } = retry_state.payload else { return };
         if matches!(operation.call, Call::ReuseRequest | Call::MalformedRequest) {
             return;
         }
-        let attempts = course.first_attempt + course.attempts() - 1;
-        let asked = Asked { operation: course.operation, ask: course.ask, attempts };
+        let attempts = retry_state.first_attempt + retry_state.attempts() - 1;
+        let past = PastRequest { operation: retry_state.operation, payload: retry_state.payload, attempts };
         let Client { settled, open, .. } = &mut self.clients[client];
         let list = match &operation.outcome {
             Outcome::Done { .. } | Outcome::Refused(_) => settled,
@@ -355,22 +358,32 @@ impl Population {
         if list.len() >= REMEMBERED_MAX {
             list.pop_front();
         }
-        list.push_back(asked);
+        list.push_back(past);
     }
 
     fn rest(&mut self, client: usize, now: u64, out: &mut Vec<Action>) {
         let (from, to) = if self.winding_down { (0, 1_000) } else { self.workload.think_us };
         let until = now + 1 + self.clients[client].random.within(from, to);
-        self.clients[client].doing = Doing::Rest { until };
+        self.clients[client].activity = Activity::Rest { until };
         out.push(Action::Wake { at_us: until });
     }
 
     /// Handles the end of an attempt. A response to an abandoned attempt is only recorded as late.
-    fn answered(&mut self, client: usize, attempt: AttemptId, ended: Ended, now: u64, out: &mut Vec<Action>) {
-        match self.clients[client].doing {
-            Doing::Wait { attempt: current, .. } if current == attempt => self.ended(client, ended, now, out),
+    fn answered(
+        &mut self,
+        client: usize,
+        attempt: AttemptId,
+        end_attempt: AttemptEnd,
+        now: u64,
+        out: &mut Vec<Action>,
+    ) {
+        match self.clients[client].activity {
+            Activity::Wait { attempt: current, .. } if current == attempt => {
+                self.end_attempt(client, end_attempt, now, out)
+            }
             _ => {
-                if let (Some(operation), Ended::Answered(result, _)) = (self.given_up.remove(&attempt), ended)
+                if let (Some(operation), AttemptEnd::Answered(result, _)) =
+                    (self.given_up.remove(&attempt), end_attempt)
                 {
                     let at = self.moment(now);
                     let late = Late { at, outcome: translate::outcome(result) };
@@ -388,16 +401,16 @@ impl Population {
         now: u64,
         out: &mut Vec<Action>,
     ) {
-        let Client { course, endpoints, .. } = &self.clients[client];
-        if let Some(course) = course {
-            course.heard(endpoints, leader);
+        let Client { retry_state, endpoints, .. } = &self.clients[client];
+        if let Some(retry_state) = retry_state {
+            retry_state.heard(endpoints, leader);
         }
         let index = match &seen {
             Seen::Absent => 0,
             Seen::Case(case) => case.index,
             Seen::Queue(queue) => queue.index,
         };
-        self.over(client, Outcome::Done { reply: Reply::Read(seen), index }, now, out);
+        self.finish_call(client, Outcome::Done { reply: Reply::Read(seen), index }, now, out);
     }
 }
 
@@ -408,33 +421,33 @@ impl Clients for Population {
 
     fn on(&mut self, client: usize, event: Event, now_us: u64, wall_ms: i64, out: &mut Vec<Action>) {
         match event {
-            Event::Awake => match self.clients[client].doing {
-                Doing::Rest { until } if now_us >= until => self.begin(client, now_us, wall_ms, out),
-                Doing::Pause { until } if now_us >= until => self.attempt(client, now_us, out),
-                Doing::Wait { attempt, until } if now_us >= until => {
-                    if let Some(course) = &self.clients[client].course {
-                        self.given_up.insert(attempt, course.operation);
+            Event::Awake => match self.clients[client].activity {
+                Activity::Rest { until } if now_us >= until => self.begin(client, now_us, wall_ms, out),
+                Activity::Pause { until } if now_us >= until => self.attempt(client, now_us, out),
+                Activity::Wait { attempt, until } if now_us >= until => {
+                    if let Some(retry_state) = &self.clients[client].retry_state {
+                        self.given_up.insert(attempt, retry_state.operation);
                     }
-                    self.ended(client, Ended::Silence, now_us, out);
+                    self.end_attempt(client, AttemptEnd::Silence, now_us, out);
                 }
                 // An outdated wake-up, requested before another event changed the state.
-                Doing::Rest { .. } | Doing::Pause { .. } | Doing::Wait { .. } | Doing::Over => {}
+                Activity::Rest { .. } | Activity::Pause { .. } | Activity::Wait { .. } | Activity::Over => {}
             },
-            Event::Answer { attempt, result, leader_hint } => {
-                self.answered(client, attempt, Ended::Answered(result, leader_hint), now_us, out);
+            Event::Response { attempt, result, leader_hint } => {
+                self.answered(client, attempt, AttemptEnd::Answered(result, leader_hint), now_us, out);
             }
-            Event::Seen { attempt, result: Ok(seen), leader_hint } => {
-                if matches!(self.clients[client].doing, Doing::Wait { attempt: current, .. } if current == attempt)
+            Event::ReadResponse { attempt, result: Ok(seen), leader_hint } => {
+                if matches!(self.clients[client].activity, Activity::Wait { attempt: current, .. } if current == attempt)
                 {
                     self.read_seen(client, seen, leader_hint, now_us, out);
                 }
             }
-            Event::Seen { attempt, result: Err(why), leader_hint } => {
-                self.answered(client, attempt, Ended::ReadFailed(why, leader_hint), now_us, out);
+            Event::ReadResponse { attempt, result: Err(why), leader_hint } => {
+                self.answered(client, attempt, AttemptEnd::ReadFailed(why, leader_hint), now_us, out);
             }
             Event::Broken { attempt, sent } => {
-                let ended = if sent { Ended::Silence } else { Ended::Unreachable };
-                self.answered(client, attempt, ended, now_us, out);
+                let end_attempt = if sent { AttemptEnd::Silence } else { AttemptEnd::Unreachable };
+                self.answered(client, attempt, end_attempt, now_us, out);
             }
         }
     }
@@ -444,7 +457,7 @@ impl Clients for Population {
     }
 
     fn idle(&self) -> bool {
-        self.winding_down && self.clients.iter().all(|client| matches!(client.doing, Doing::Over))
+        self.winding_down && self.clients.iter().all(|client| matches!(client.activity, Activity::Over))
     }
 }
 

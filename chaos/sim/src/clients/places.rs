@@ -3,10 +3,10 @@
 
 use super::fixtures::{CATEGORY, OFFSET_MINUTES};
 use okno_domain::{
-    catalogue::{self, Ask, AskOrder, AskRequest, Process, Text, Wait},
+    catalogue::{self, GroupSpec, Process, RequestSpec, SendOrder, Text, Wait},
     channel::{self, BreakerSettings, Order, Rate, Retry, Settings},
     directory::{
-        self, BookingSettings, Office, OutsideSystem, Person, PriorityCategory, QueueSettings, Role, Window,
+        self, BookingSettings, ExternalSystem, Office, Person, PriorityCategory, QueueSettings, Role, Window,
     },
     entity::{EntityRef, Kind, Principal},
     registry::AnyCommand,
@@ -31,11 +31,11 @@ pub const OUTSIDE: (&str, &str) = ("elq", "elq-1");
 pub const STRANGER: &str = "elq-9";
 pub const HEAD: &str = "head";
 /// The officers who send outbound requests.
-pub const ASKERS: [&str; 2] = ["asker-1", "asker-2"];
+pub const REQUESTERS: [&str; 2] = ["asker-1", "asker-2"];
 /// The service of the cases that those officers open.
-pub const ASKING_SERVICE: &str = "asked";
+pub const REQUESTING_SERVICE: &str = "asked";
 /// The codes of the service's outbound requests, each with the number of messages it sends.
-pub const ASKS: [(&str, usize); 4] = [("one", 1), ("both", 2), ("either", 2), ("in-turn", 2)];
+pub const OUTBOUND_REQUESTS: [(&str, usize); 4] = [("one", 1), ("both", 2), ("either", 2), ("in-turn", 2)];
 pub const CHANNELS: [&str; 2] = ["registry", "archive"];
 /// The time allowed to acknowledge a delivery. `WORK_MS` is the time allowed to process it. Both are as short
 /// as possible, because runs are short.
@@ -68,10 +68,10 @@ pub fn outside() -> BTreeMap<String, BTreeSet<String>> {
 
 /// Returns the ticket prefixes that each window of a hall serves. An empty list means all.
 pub fn windows() -> BTreeMap<String, Vec<char>> {
-    WINDOWS.iter().map(|window| ((*window).to_owned(), letters(window))).collect()
+    WINDOWS.iter().map(|window| ((*window).to_owned(), prefixes(window))).collect()
 }
 
-fn letters(window: &str) -> Vec<char> {
+fn prefixes(window: &str) -> Vec<char> {
     if window == "3" { vec!['А'] } else { Vec::new() }
 }
 
@@ -90,13 +90,13 @@ pub fn entries() -> Vec<directory::Command> {
             all.push(directory::Command::PutWindow(Window {
                 office: hall.into(),
                 number: window.into(),
-                ticket_groups: letters(window).into_iter().map(String::from).collect(),
+                ticket_groups: prefixes(window).into_iter().map(String::from).collect(),
                 workstation: workstation(hall, window).id,
             }));
         }
         all.push(directory::Command::PutQueueSettings(Box::new(settings(hall))));
     }
-    let people = [(HEAD, Role::Head)].into_iter().chain(ASKERS.map(|id| (id, Role::Officer)));
+    let people = [(HEAD, Role::Head)].into_iter().chain(REQUESTERS.map(|id| (id, Role::Officer)));
     all.extend(people.map(|(id, role)| {
         directory::Command::PutPerson(Person {
             id: id.into(),
@@ -130,7 +130,10 @@ fn settings(hall: &str) -> QueueSettings {
         },
         auto_call: by_load,
         kiosk_pause_seconds: u16::from(by_load),
-        outside: vec![OutsideSystem { system: OUTSIDE.0.to_owned(), connectors: vec![OUTSIDE.1.to_owned()] }],
+        outside: vec![ExternalSystem {
+            system: OUTSIDE.0.to_owned(),
+            connectors: vec![OUTSIDE.1.to_owned()],
+        }],
         ..QueueSettings::default()
     }
 }
@@ -161,10 +164,10 @@ fn process() -> Process {
     let requests = |channels: &[&str]| {
         channels
             .iter()
-            .map(|code| AskRequest { channel: (*code).to_owned(), kind: "extract".to_owned() })
+            .map(|code| RequestSpec { channel: (*code).to_owned(), kind: "extract".to_owned() })
             .collect()
     };
-    let ask = |(code, count): (&str, usize), wait, order, blocking| Ask {
+    let ask = |(code, count): (&str, usize), wait, order, blocking| GroupSpec {
         code: code.to_owned(),
         title: text("Выписка", "Extract"),
         requests: requests(&CHANNELS[..count]),
@@ -176,12 +179,12 @@ fn process() -> Process {
     };
     Process {
         module: CHANNELS[0].to_owned(),
-        service: ASKING_SERVICE.to_owned(),
+        service: REQUESTING_SERVICE.to_owned(),
         asks: vec![
-            ask(ASKS[0], Wait::All, AskOrder::Parallel, true),
-            ask(ASKS[1], Wait::All, AskOrder::Parallel, false),
-            ask(ASKS[2], Wait::Any, AskOrder::Parallel, false),
-            ask(ASKS[3], Wait::All, AskOrder::Sequential, false),
+            ask(OUTBOUND_REQUESTS[0], Wait::All, SendOrder::Parallel, true),
+            ask(OUTBOUND_REQUESTS[1], Wait::All, SendOrder::Parallel, false),
+            ask(OUTBOUND_REQUESTS[2], Wait::Any, SendOrder::Parallel, false),
+            ask(OUTBOUND_REQUESTS[3], Wait::All, SendOrder::Sequential, false),
         ],
         claimed: Vec::new(),
     }

@@ -44,14 +44,14 @@ fn us(time: Duration) -> u64 {
 /// The payload of a call: a command or a read.
 #[derive(Debug, Clone)]
 #[allow(clippy::large_enum_variant, reason = "one a client")]
-pub enum Ask {
+pub enum Payload {
     Command { command: AnyCommand, request: Uuid, hash: [u8; 32] },
     Read,
 }
 
 /// How one attempt ended.
 #[derive(Debug)]
-pub enum Ended {
+pub enum AttemptEnd {
     /// A node responded, with its hint about the leader.
     Answered(CallResult, Option<NodeId>),
     ReadFailed(ReadFailed, Option<NodeId>),
@@ -81,7 +81,7 @@ pub struct Attempt {
 
 /// The deadline of a call and the timeout of each attempt, in microseconds.
 #[derive(Debug, Clone, Copy)]
-pub struct Patience {
+pub struct Timeouts {
     pub deadline: u64,
     pub attempt: u64,
     /// If true, the caller disconnects exactly at the deadline, with no grace period for a response in
@@ -90,12 +90,12 @@ pub struct Patience {
 }
 
 #[derive(Debug)]
-pub struct Course {
+pub struct RetryState {
     /// The index of the operation in the history.
     pub operation: usize,
-    pub ask: Ask,
+    pub payload: Payload,
     pub first_attempt: u32,
-    patience: Patience,
+    timeouts: Timeouts,
     /// If true, the attempt number grows with every attempt, as in a program that does not use `okno-client`.
     counts_all: bool,
     /// The endpoint of the current attempt.
@@ -103,20 +103,26 @@ pub struct Course {
     core: retry::Course,
 }
 
-impl Course {
+impl RetryState {
     /// Creates the retry state of a call. `jitter` seeds its backoff delays.
-    pub fn new(operation: usize, ask: Ask, first_attempt: u32, patience: Patience, jitter: u64) -> Self {
+    pub fn new(
+        operation: usize,
+        payload: Payload,
+        first_attempt: u32,
+        timeouts: Timeouts,
+        jitter: u64,
+    ) -> Self {
         let limits = Limits {
-            deadline: at(patience.deadline),
-            attempt_timeout: at(patience.attempt),
+            deadline: at(timeouts.deadline),
+            attempt_timeout: at(timeouts.attempt),
             endpoint: None,
             once: false,
         };
         Self {
             operation,
-            ask,
+            payload,
             first_attempt,
-            patience,
+            timeouts,
             counts_all: false,
             endpoint: 0,
             core: retry::Course::new(limits, first_attempt, Some(jitter)).of_change(),
@@ -147,7 +153,7 @@ impl Course {
                 attempt.number
             },
             timeout_ms: us(attempt.timeout).div_ceil(1_000),
-            until: if self.patience.hangs_up { until.min(self.patience.deadline) } else { until },
+            until: if self.timeouts.hangs_up { until.min(self.timeouts.deadline) } else { until },
         })
     }
 
@@ -157,15 +163,15 @@ impl Course {
     }
 
     /// Records how the current attempt ended and returns the next step.
-    pub fn settle(&mut self, ended: Ended, now: u64, endpoints: &Endpoints) -> Next {
-        if let Ended::Answered(_, leader) | Ended::ReadFailed(_, leader) = &ended {
+    pub fn settle(&mut self, ended: AttemptEnd, now: u64, endpoints: &Endpoints) -> Next {
+        if let AttemptEnd::Answered(_, leader) | AttemptEnd::ReadFailed(_, leader) = &ended {
             self.heard(endpoints, *leader);
         }
-        let (problem, said) = match ended {
-            Ended::Answered(done @ CallResult::Done { .. }, _) => {
+        let (problem, source) = match ended {
+            AttemptEnd::Answered(done @ CallResult::Done { .. }, _) => {
                 return Next::Over(translate::outcome(done));
             }
-            Ended::Answered(CallResult::Refused(refusal), _) => {
+            AttemptEnd::Answered(CallResult::Refused(refusal), _) => {
                 let code = match refusal.class {
                     RefusalClass::InvalidArgument => Code::InvalidArgument,
                     RefusalClass::NotFound => Code::NotFound,
@@ -174,23 +180,23 @@ impl Course {
                 };
                 (Problem::local(code, &refusal.reason, ""), Said::ByNode)
             }
-            Ended::Answered(CallResult::NotApplied { reason, retry_after_ms }, _) => {
+            AttemptEnd::Answered(CallResult::NotApplied { reason, retry_after_ms }, _) => {
                 (not_applied(&reason, retry_after_ms), Said::ByNode)
             }
-            Ended::Answered(CallResult::Unknown { reason }, _) => {
+            AttemptEnd::Answered(CallResult::Unknown { reason }, _) => {
                 let mut problem = Problem::local(Code::Aborted, "OUTCOME_UNKNOWN", "");
                 problem.details.insert("cause".into(), reason);
                 (problem, Said::ByNode)
             }
-            Ended::ReadFailed(why, _) => (not_applied(why.reason, why.retry_after_ms), Said::ByNode),
-            Ended::Unreachable => (Problem::local(Code::Unavailable, "UNREACHABLE", ""), Said::Unsent),
-            Ended::Silence => (Problem::local(Code::DeadlineExceeded, "NO_ANSWER", ""), Said::Between),
+            AttemptEnd::ReadFailed(why, _) => (not_applied(why.reason, why.retry_after_ms), Said::ByNode),
+            AttemptEnd::Unreachable => (Problem::local(Code::Unavailable, "UNREACHABLE", ""), Said::Unsent),
+            AttemptEnd::Silence => (Problem::local(Code::DeadlineExceeded, "NO_ANSWER", ""), Said::Between),
         };
-        let effect = match self.ask {
-            Ask::Command { .. } => Effect::Mutates,
-            Ask::Read => Effect::Reads,
+        let effect = match self.payload {
+            Payload::Command { .. } => Effect::Mutates,
+            Payload::Read => Effect::Reads,
         };
-        match self.core.failed(Reading::new(problem, said, effect), &endpoints.known, at(now)) {
+        match self.core.failed(Reading::new(problem, source, effect), &endpoints.known, at(now)) {
             retry::Next::Again(pause) => Next::AgainAt(now + us(pause)),
             retry::Next::Over => Next::Over(self.outcome()),
         }

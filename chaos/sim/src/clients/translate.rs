@@ -4,12 +4,12 @@
 use crate::port::{Observed, Query};
 use okno_checks::history::{
     Call, CaseSeen, Day, Destination, Entity as Subject, Final, Link, Outcome, Phase, Purpose, QueueSeen,
-    Reply, Seen, Stage, Step, TicketName, TicketSeen, WindowSeen, WindowStand,
+    Reply, Seen, Stage, Step, TicketName, TicketSeen, WindowSeen, WindowStatus,
 };
 use okno_domain::{
     case::{self, Case, LinkAnswer, State},
     entity::{EntityRef, Kind},
-    queue::{self, Command, DeskState, Queue, TicketRef, TicketState, VisitOutcome},
+    queue::{self, Command, Queue, TicketRef, TicketState, VisitOutcome, WindowState},
     registry::{AnyCommand, AnyReply},
     rows::{self, Table},
 };
@@ -229,14 +229,14 @@ fn ticket_seen(ticket: &queue::Ticket) -> TicketSeen {
     }
 }
 
-fn window_seen(desk: &queue::Desk) -> WindowSeen {
+fn window_seen(desk: &queue::WindowRecord) -> WindowSeen {
     WindowSeen {
         number: desk.window.clone(),
         day: day(desk.day),
         stand: match desk.state {
-            DeskState::Open => WindowStand::Open,
-            DeskState::Closed => WindowStand::Closed,
-            DeskState::Break { until_ms } => WindowStand::Break { until_ms },
+            WindowState::Open => WindowStatus::Open,
+            WindowState::Closed => WindowStatus::Closed,
+            WindowState::Break { until_ms } => WindowStatus::Break { until_ms },
         },
     }
 }
@@ -251,12 +251,12 @@ pub fn case_seen(case: &Case, index: u64) -> Option<CaseSeen> {
         requests_last: head.requests_last,
         requests_open: head.requests_open,
         link: head.ticket.as_ref().map(|link| {
-            let said = match &link.answer {
+            let status = match &link.answer {
                 LinkAnswer::Pending => Link::Pending,
                 LinkAnswer::Linked => Link::Linked,
                 LinkAnswer::Refused(reason) => Link::Refused(reason.clone()),
             };
-            (ticket_name(&link.ticket), said)
+            (ticket_name(&link.ticket), status)
         }),
         index,
     })
@@ -276,7 +276,7 @@ pub fn queue_seen(queue: &Queue, index: u64) -> Option<QueueSeen> {
     })
 }
 
-fn see(view: &StateView, entity: &Subject) -> Result<Seen, StorageError> {
+fn observe(view: &StateView, entity: &Subject) -> Result<Seen, StorageError> {
     let this = target(entity);
     Ok(match entity {
         Subject::Case(_) => load_state::<Case>(view, &this)?
@@ -294,12 +294,12 @@ pub struct ReadEntity(pub Subject);
 
 impl Query for ReadEntity {
     fn run(&self, view: &StateView) -> Result<Observed, StorageError> {
-        see(view, &self.0)
+        observe(view, &self.0)
     }
 }
 
 /// Returns all cases and queues of these offices in a node's store, whether or not a client requested them.
-pub fn final_of(node: u64, view: &StateView, offices: &[&str]) -> Result<Final, StorageError> {
+pub fn final_state(node: u64, view: &StateView, offices: &[&str]) -> Result<Final, StorageError> {
     let mut found = Final { node, cases: BTreeMap::new(), queues: BTreeMap::new() };
     for office in offices {
         let from = rows::case_by_office_prefix(office);
@@ -310,11 +310,11 @@ pub fn final_of(node: u64, view: &StateView, offices: &[&str]) -> Result<Final, 
         let rows = view.rows(Table::CaseByOffice.number(), &from, &to, None, CASES_MAX)?;
         for (_, key) in rows {
             let id = EntityKey::id(&key).to_owned();
-            if let Seen::Case(case) = see(view, &Subject::Case(id.clone()))? {
+            if let Seen::Case(case) = observe(view, &Subject::Case(id.clone()))? {
                 found.cases.insert(id, case);
             }
         }
-        if let Seen::Queue(queue) = see(view, &Subject::Queue((*office).to_owned()))? {
+        if let Seen::Queue(queue) = observe(view, &Subject::Queue((*office).to_owned()))? {
             found.queues.insert((*office).to_owned(), queue);
         }
     }

@@ -29,7 +29,7 @@ pub struct Workload {
     /// The percentage chance that a client resends an earlier request.
     pub replays: u64,
     /// The percentage chance of an invalid request: different content under a used id, or a malformed id.
-    pub wrong: u64,
+    pub invalid: u64,
     /// The weights of opening a case, changing documents, advancing a case, reading a case, taking a ticket,
     /// using a window and reading a queue.
     pub weights: [u32; 7],
@@ -49,7 +49,7 @@ impl Workload {
             deadline_us: random.within(3, 20) * 1_000_000,
             impatient: random.within(0, 6),
             replays: random.within(0, 8),
-            wrong: random.within(0, 4),
+            invalid: random.within(0, 4),
             weights: [
                 random.within(3, 10) as u32,
                 random.within(10, 40) as u32,
@@ -78,7 +78,7 @@ struct KnownOffice {
 
 /// The clients' shared knowledge of cases and tickets.
 #[derive(Debug, Clone)]
-pub struct Beliefs {
+pub struct Knowledge {
     cases: Vec<KnownCase>,
     offices: Vec<KnownOffice>,
     references: u64,
@@ -88,18 +88,18 @@ pub struct Beliefs {
 
 /// The next call to make. `Open` has no subject, because a new case's id is derived from its request id.
 #[derive(Debug, Clone)]
-pub enum Wish {
+pub enum NextCall {
     Open(Call),
     Of(Subject, Call),
 }
 
-impl Default for Beliefs {
+impl Default for Knowledge {
     fn default() -> Self {
         Self::new()
     }
 }
 
-impl Beliefs {
+impl Knowledge {
     pub fn new() -> Self {
         Self {
             cases: Vec::new(),
@@ -120,16 +120,16 @@ impl Beliefs {
         self.cases.iter().map(|case| Subject::Case(case.id.clone())).chain(queues)
     }
 
-    pub fn wish(&mut self, workload: &Workload, client: usize, random: &mut Random) -> Wish {
+    pub fn next_call(&mut self, workload: &Workload, client: usize, random: &mut Random) -> NextCall {
         if self.codes == [fixtures::DESKS] {
-            return Wish::Of(
+            return NextCall::Of(
                 Subject::Queue(fixtures::DESKS.to_owned()),
-                desks::wish(&self.offices[0].tickets, random),
+                desks::next_call(&self.offices[0].tickets, random),
             );
         }
         let mut office = random.index(fixtures::OFFICES.len());
         // The single-office client is refused in the other office, so send it there only occasionally.
-        if u32::try_from(client) == Ok(fixtures::OF_ONE_OFFICE) && random.percent(80) {
+        if u32::try_from(client) == Ok(fixtures::SINGLE_OFFICE_CLIENT) && random.percent(80) {
             office = 0;
         }
         let live = self.cases.iter().filter(|case| case.is_live()).count();
@@ -146,11 +146,11 @@ impl Beliefs {
             2 => self.advance(random),
             3 => {
                 let case = &self.cases[self.some_case(random)];
-                Wish::Of(Subject::Case(case.id.clone()), Call::ReadCase)
+                NextCall::Of(Subject::Case(case.id.clone()), Call::ReadCase)
             }
             4 => take_ticket(office, random),
             5 => self.window(office, random),
-            _ => Wish::Of(queue(office), Call::ReadQueue),
+            _ => NextCall::Of(queue(office), Call::ReadQueue),
         }
     }
 
@@ -164,7 +164,7 @@ impl Beliefs {
         turned.into_iter().find(|place| self.cases[*place].is_live()).unwrap_or(start)
     }
 
-    fn open(&self, office: usize, random: &mut Random) -> Wish {
+    fn open(&self, office: usize, random: &mut Random) -> NextCall {
         let tickets = &self.offices[office].tickets;
         let ticket =
             if random.percent(60) { random.one_of(tickets).map(|(name, _)| name.clone()) } else { None };
@@ -173,14 +173,14 @@ impl Beliefs {
             1 => "nowhere-known",
             other => fixtures::SERVICES[usize::from(other % 2 == 0)],
         };
-        Wish::Open(Call::OpenCase {
+        NextCall::Open(Call::OpenCase {
             office: fixtures::OFFICES[office].to_owned(),
             service: service.to_owned(),
             ticket,
         })
     }
 
-    fn document(&mut self, client: usize, random: &mut Random) -> Wish {
+    fn document(&mut self, client: usize, random: &mut Random) -> NextCall {
         self.references += 1;
         let case = &self.cases[self.some_case(random)];
         let call = if random.percent(15) {
@@ -192,10 +192,10 @@ impl Beliefs {
             let sheets = if random.percent(3) { 1_000_000 } else { 1 };
             Call::AddDocument { reference: format!("{client}-{}", self.references), sheets }
         };
-        Wish::Of(Subject::Case(case.id.clone()), call)
+        NextCall::Of(Subject::Case(case.id.clone()), call)
     }
 
-    fn advance(&self, random: &mut Random) -> Wish {
+    fn advance(&self, random: &mut Random) -> NextCall {
         let case = &self.cases[self.some_case(random)];
         let usual: &[Step] = match case.stage {
             Some(Stage::Draft) => &[Step::Accept, Step::Accept, Step::Accept, Step::Withdraw],
@@ -247,10 +247,10 @@ impl Beliefs {
             }
             other => other,
         };
-        Wish::Of(Subject::Case(case.id.clone()), Call::Advance(step))
+        NextCall::Of(Subject::Case(case.id.clone()), Call::Advance(step))
     }
 
-    fn window(&self, office: usize, random: &mut Random) -> Wish {
+    fn window(&self, office: usize, random: &mut Random) -> NextCall {
         let window = (*random.one_of(&fixtures::WINDOWS).unwrap_or(&"1")).to_owned();
         let window = if random.percent(2) { "99".to_owned() } else { window };
         let tickets = &self.offices[office].tickets;
@@ -283,7 +283,7 @@ impl Beliefs {
                 None => Call::CallNext { window },
             },
         };
-        Wish::Of(queue(office), call)
+        NextCall::Of(queue(office), call)
     }
 
     /// Records a case that somebody tried to open. It may exist whatever the response was.
@@ -369,7 +369,7 @@ fn queue(office: usize) -> Subject {
     Subject::Queue(fixtures::OFFICES[office].to_owned())
 }
 
-fn take_ticket(office: usize, random: &mut Random) -> Wish {
+fn take_ticket(office: usize, random: &mut Random) -> NextCall {
     let (purpose, service) = match random.below(16) {
         0 => (Purpose::AskStatus, String::new()),
         1 => (Purpose::CollectResult, fixtures::SERVICES[0].to_owned()),
@@ -382,5 +382,5 @@ fn take_ticket(office: usize, random: &mut Random) -> Wish {
         1..=3 => fixtures::CATEGORY.to_owned(),
         _ => String::new(),
     };
-    Wish::Of(queue(office), Call::TakeTicket { purpose, service, category })
+    NextCall::Of(queue(office), Call::TakeTicket { purpose, service, category })
 }

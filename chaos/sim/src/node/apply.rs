@@ -3,8 +3,8 @@
 //! the wake-ups and the wait at a membership change are simulated, because the production thread blocks
 //! there.
 
-use super::{Live, Phase};
-use crate::{core::Core, queue::What};
+use super::{Phase, Process};
+use crate::{core::Core, queue::SimEvent};
 use okno_cluster::core::{change::Configured, steps, table::Answers};
 use okno_runtime::{courier, runtime, timers};
 use okno_storage::{
@@ -16,9 +16,9 @@ use okno_storage::{
 use rand::Rng;
 use std::sync::Arc;
 
-impl Live {
+impl Process {
     /// Raises the index up to which entries may be applied.
-    pub(super) fn raise(&mut self, w: &mut Core, watermark: u64) {
+    pub(super) fn raise_watermark(&mut self, w: &mut Core, watermark: u64) {
         self.apply.watermark = self.apply.watermark.max(watermark);
         self.wake_apply(w);
     }
@@ -31,7 +31,7 @@ impl Live {
         let mut after = w.rng.threads.gen_range(low..=high) + w.wake_us(self.ix);
         after = after.max(w.apply_held_until[self.ix].saturating_sub(w.now));
         if self.apply.wake.want(w.now + after) {
-            self.at(w, after, What::Apply);
+            self.at(w, after, SimEvent::Apply);
         }
     }
 
@@ -41,11 +41,11 @@ impl Live {
             return;
         }
         if let Err(error) = self.apply_slice(w) {
-            let next = self.state.mark().index + 1;
+            let next = self.state.position().index + 1;
             self.failed(w, &format!("entry {next} cannot be applied"), &error);
             return;
         }
-        if self.state.mark().index < self.apply.watermark {
+        if self.state.position().index < self.apply.watermark {
             self.wake_apply(w);
         }
     }
@@ -61,7 +61,7 @@ impl Live {
         if self.reached.is_some() {
             return Ok(None);
         }
-        match steps::reached(&self.state, &entry)? {
+        match steps::decode_change(&self.state, &entry)? {
             None => steps::apply_configuration(&mut self.state, &entry, watermark, None).map(Some),
             Some(reached) => {
                 self.push(w, reached.event());
@@ -76,13 +76,13 @@ impl Live {
         let Some((entry, reached)) = self.reached.take_if(|(_, r)| r.index == configured.index) else {
             return;
         };
-        if self.state.mark().index + 1 != reached.index {
+        if self.state.position().index + 1 != reached.index {
             return;
         }
         let led_to = Some((&reached.change, configured.conf_state));
         let applied = steps::apply_configuration(&mut self.state, &entry, self.apply.watermark, led_to)
             .and_then(|slice| {
-                let mark = self.state.mark();
+                let mark = self.state.position();
                 w.watch.applied(self.ix, std::slice::from_ref(&entry), &slice, mark.chain);
                 w.trace.mix(u64::from_le_bytes(mark.chain[..8].try_into().expect("eight of 32 bytes")));
                 if reached.table.is_removed(self.ix as u64 + 1) {
@@ -96,12 +96,12 @@ impl Live {
         if let MemberChange::Promote { node_id } = &reached.change
             && self.leads()
         {
-            w.promoted.push((Self::place(*node_id), reached.index));
+            w.promoted.push((Self::index_of(*node_id), reached.index));
         }
-        if w.trace.on() {
-            w.trace.say(w.now, format_args!("n{} changes the members: {:?}", self.ix + 1, reached.change));
+        if w.trace.is_enabled() {
+            w.trace.log(w.now, format_args!("n{} changes the members: {:?}", self.ix + 1, reached.change));
         }
-        if self.state.mark().index < self.apply.watermark {
+        if self.state.position().index < self.apply.watermark {
             self.wake_apply(w);
         }
     }
@@ -129,14 +129,14 @@ impl Live {
         } else {
             self.state.apply(&entries, watermark)?
         };
-        let mark = self.state.mark();
+        let mark = self.state.position();
         w.watch.applied(self.ix, &entries, &slice, mark.chain);
         w.watch.encoded(&entries[..slice.entries.len()], self.reader.level());
         w.trace.mix(u64::from_le_bytes(mark.chain[..8].try_into().expect("eight of 32 bytes")));
-        if w.trace.on() {
+        if w.trace.is_enabled() {
             for entry in &slice.entries {
                 let entity = entry.entity.as_ref().map_or("-", |key| key.as_str()).to_owned();
-                w.trace.say(
+                w.trace.log(
                     w.now,
                     format_args!(
                         "n{} applies {} of term {}: {entity} {:?}",
@@ -174,38 +174,38 @@ impl Live {
             self.quarantine(w, &why);
         }
         if w.watch.services.is_some() {
-            self.keepers_applied(w, slice)?;
+            self.leases_applied(w, slice)?;
         }
         let leading = self.ready();
-        let moved = runtime::moved(slice, leading, &self.worlds);
+        let moved = runtime::slice_changes(slice, leading, &self.worlds);
         let missed = w.take_missed(self.ix);
         if !moved.sent.is_empty() || missed {
             let event = if missed { courier::Event::Missed } else { courier::Event::Sent(moved.sent) };
-            self.tell_courier(w, event);
+            self.notify_courier(w, event);
         }
         if !moved.timers.is_empty() || missed {
             let event = if missed { timers::Event::Missed } else { timers::Event::Set(moved.timers) };
-            self.tell_scanner(w, event);
+            self.notify_scanner(w, event);
         }
         if moved.quarantine {
-            self.tell_courier(w, courier::Event::QuarantineMoved);
-            self.tell_scanner(w, timers::Event::QuarantineMoved);
+            self.notify_courier(w, courier::Event::QuarantineChanged);
+            self.notify_scanner(w, timers::Event::QuarantineChanged);
         }
         let mut answers = Answers::default();
         self.table.settle(slice, &mut answers);
         self.deliver(w, answers);
-        self.tell_applied(w, slice.last);
-        if steps::compares(&self.state, slice) {
-            let mark = self.state.mark();
+        self.report_applied(w, slice.last);
+        if steps::is_compare_point(&self.state, slice) {
+            let mark = self.state.position();
             let found = self.peers.chain(self.ix as u64 + 1, (mark.index, mark.chain));
-            self.judge(w, found.into_iter().collect());
+            self.handle_disagreements(w, found.into_iter().collect());
         }
         if let Some(index) = slice.marker
             && self.phase == Phase::Serving
         {
             let digest = self.state.reader().view().digest()?;
             let found = self.peers.digest(self.ix as u64 + 1, (index, digest));
-            self.judge(w, found.into_iter().collect());
+            self.handle_disagreements(w, found.into_iter().collect());
         }
         Ok(())
     }

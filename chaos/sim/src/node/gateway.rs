@@ -1,13 +1,13 @@
 //! The virtual gateway, which handles client calls, forwarded calls and reads. Routing, retries and the
-//! caller's result come from production code ([`course`]). Two parts are simulated: waiting, which production
+//! caller's result come from production code ([`retry_state`]). Two parts are simulated: waiting, which production
 //! does in a future, and the reason codes of failed reads, which production defines in `okno-node`.
 
-use super::{Live, Map, Phase, leases::Kept, shards::Handle};
+use super::{Map, Phase, Process, leases::LeaseCommand, shards::Handle};
 use crate::{
     core::Core,
-    office::Told,
+    office::TaggedResult,
     port::{self, CommandRequest, Query, ReadFailed},
-    queue::What,
+    queue::SimEvent,
 };
 use bytes::Bytes;
 use okno_cluster::{
@@ -20,7 +20,7 @@ use okno_domain::{
     registry::{AnyCommand, Kind},
 };
 use okno_runtime::{
-    attempts::{self, Course, Step, Way, WireIn},
+    attempts::{self, Destination, RetryState, Step, WireIn},
     call::{Answer, CallResult, Cause},
     codec,
     shard::Input,
@@ -32,7 +32,7 @@ use uuid::Uuid;
 
 /// The origin of a call, to which its result is returned.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum From {
+pub enum CallSource {
     Client {
         client: usize,
         attempt: port::AttemptId,
@@ -40,13 +40,13 @@ pub enum From {
     /// The world itself, for example when it loads fixtures.
     World,
     /// A lease task of this node.
-    Keeper(Kept),
+    LeaseTask(LeaseCommand),
     /// The run's office simulation, which identifies the call by this tag.
     Office(u64),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum At {
+enum CallStage {
     Shard,
     Forwarded { to: usize, id: u64 },
     Pausing,
@@ -55,12 +55,12 @@ enum At {
 struct Call {
     work: Arc<Work>,
     kind: Kind,
-    course: Course,
+    retry_state: RetryState,
     deadline_ms: u64,
-    from: From,
+    from: CallSource,
     /// Incremented on every attempt and pause, so that events from earlier rounds can be ignored.
     round: u32,
-    at: At,
+    at: CallStage,
 }
 
 struct Read {
@@ -86,14 +86,14 @@ pub(super) struct Gateway {
 impl Gateway {
     pub fn attempts(&self) -> Vec<(usize, port::AttemptId)> {
         let calls = self.calls.values().filter_map(|call| match call.from {
-            From::Client { client, attempt } => Some((client, attempt)),
-            From::World | From::Keeper(_) | From::Office(_) => None,
+            CallSource::Client { client, attempt } => Some((client, attempt)),
+            CallSource::World | CallSource::LeaseTask(_) | CallSource::Office(_) => None,
         });
         calls.chain(self.reads.values().map(|read| (read.client, read.attempt))).collect()
     }
 }
 
-impl Live {
+impl Process {
     /// Checks that the node is serving, as the server's middleware does for every call.
     fn serving(&self) -> Result<(), ReadFailed> {
         let reason = match self.phase {
@@ -112,10 +112,10 @@ impl Live {
         attempt: port::AttemptId,
         request: CommandRequest,
     ) {
-        let from = From::Client { client, attempt };
+        let from = CallSource::Client { client, attempt };
         if let Err(ReadFailed { reason, retry_after_ms }) = self.serving() {
             let result = CallResult::NotApplied { reason: reason.into(), retry_after_ms };
-            return self.told(w, from, result);
+            return self.respond(w, from, result);
         }
         let origin = Origin { principal: request.principal, workstation: request.workstation };
         let deadline_ms = self.now_ms(w) + request.timeout_ms;
@@ -133,9 +133,16 @@ impl Live {
     }
 
     /// Submits a command on behalf of the world.
-    pub fn ask(&mut self, w: &mut Core, origin: Origin, id: Uuid, target: &EntityRef, command: AnyCommand) {
+    pub fn submit(
+        &mut self,
+        w: &mut Core,
+        origin: Origin,
+        id: Uuid,
+        target: &EntityRef,
+        command: AnyCommand,
+    ) {
         let deadline_ms = self.now_ms(w) + 10_000;
-        self.call(w, From::World, origin, (id, [7; 32]), target, command, 1, deadline_ms);
+        self.call(w, CallSource::World, origin, (id, [7; 32]), target, command, 1, deadline_ms);
     }
 
     pub fn world_done(&mut self) -> Vec<CallResult> {
@@ -146,7 +153,7 @@ impl Live {
     pub(super) fn call(
         &mut self,
         w: &mut Core,
-        from: From,
+        from: CallSource,
         origin: Origin,
         named: (Uuid, [u8; 32]),
         target: &EntityRef,
@@ -157,14 +164,15 @@ impl Live {
         let kind = target.kind;
         let work = match attempts::call_work(origin, named, target, command, deadline_ms) {
             Ok(work) => Arc::new(work),
-            Err(refusal) => return self.told(w, from, CallResult::Refused(*refusal)),
+            Err(refusal) => return self.respond(w, from, CallResult::Refused(*refusal)),
         };
         let id = w.next_id();
-        let course = Course::new(attempt);
-        self.gateway
-            .calls
-            .insert(id, Call { work, kind, course, deadline_ms, from, round: 0, at: At::Pausing });
-        self.at_mono(w, deadline_ms, What::Deadline(id));
+        let retry_state = RetryState::new(attempt);
+        self.gateway.calls.insert(
+            id,
+            Call { work, kind, retry_state, deadline_ms, from, round: 0, at: CallStage::Pausing },
+        );
+        self.at_mono(w, deadline_ms, SimEvent::Deadline(id));
         self.attempt(w, id);
     }
 
@@ -172,7 +180,7 @@ impl Live {
     /// last.
     pub fn busiest(&self) -> Option<EntityKey> {
         let mut waiting: Map<&EntityKey, usize> = Map::new();
-        for call in self.gateway.calls.values().filter(|call| call.at == At::Shard) {
+        for call in self.gateway.calls.values().filter(|call| call.at == CallStage::Shard) {
             *waiting.entry(call.work.entity()).or_default() += 1;
         }
         let most = waiting.into_iter().max_by_key(|(_, count)| *count).map(|(entity, _)| entity.clone());
@@ -184,15 +192,15 @@ impl Live {
         let (now, is_open) = (self.now_ms(w), self.is_open());
         let Some(call) = self.gateway.calls.get_mut(&id) else { return };
         if now >= call.deadline_ms {
-            let answer = call.course.expired();
+            let answer = call.retry_state.expired();
             return self.ended(w, id, answer);
         }
         call.round += 1;
         let (round, attempt, work, left) =
-            (call.round, call.course.attempt, Arc::clone(&call.work), call.deadline_ms - now);
-        match attempts::way(self.role.role, || is_open) {
-            Ok(Way::Here) => {
-                call.at = At::Shard;
+            (call.round, call.retry_state.attempt, Arc::clone(&call.work), call.deadline_ms - now);
+        match attempts::destination(self.role.role, || is_open) {
+            Ok(Destination::Here) => {
+                call.at = CallStage::Shard;
                 self.gateway.last = Some(work.entity().clone());
                 let shard = self.shard_for(work.entity());
                 if self.shards[shard].callers >= w.tune.shard.calls_max {
@@ -202,7 +210,7 @@ impl Live {
                 let handle = Handle::Call { call: id, round };
                 self.input(w, shard, Input::Call { work, attempt, handle });
             }
-            Ok(Way::Leader(leader)) => {
+            Ok(Destination::Leader(leader)) => {
                 let payload = match attempts::encode(&work, self.reader.level(), attempt, left) {
                     Ok(payload) => payload,
                     Err(answer) => return self.call_answered(w, id, round, answer),
@@ -211,7 +219,7 @@ impl Live {
                 let forward = w.next_id();
                 if w.send_forward(self.ix, to, forward, payload) {
                     if let Some(call) = self.gateway.calls.get_mut(&id) {
-                        call.at = At::Forwarded { to, id: forward };
+                        call.at = CallStage::Forwarded { to, id: forward };
                     }
                     self.gateway.forwards.insert(forward, id);
                 } else {
@@ -226,22 +234,25 @@ impl Live {
     pub(super) fn call_answered(&mut self, w: &mut Core, id: u64, round: u32, answer: Answer) {
         let now = self.now_ms(w);
         let Some(call) = self.gateway.calls.get_mut(&id).filter(|call| call.round == round) else { return };
-        match call.course.took(answer, now) {
+        match call.retry_state.on_attempt(answer, now) {
             Step::End(answer) => self.ended(w, id, answer),
             Step::Again { pause_ms } => {
-                call.at = At::Pausing;
+                call.at = CallStage::Pausing;
                 call.round += 1;
                 let round = call.round;
                 let until = (now + pause_ms).min(call.deadline_ms);
-                self.at_mono(w, until, What::Call { call: id, round });
+                self.at_mono(w, until, SimEvent::Call { call: id, round });
             }
         }
     }
 
     /// Retries a call after its pause. Returns false if the event is outdated.
     pub(super) fn call_again(&mut self, w: &mut Core, id: u64, round: u32) -> bool {
-        let waits =
-            self.gateway.calls.get(&id).is_some_and(|call| call.round == round && call.at == At::Pausing);
+        let waits = self
+            .gateway
+            .calls
+            .get(&id)
+            .is_some_and(|call| call.round == round && call.at == CallStage::Pausing);
         if waits {
             self.attempt(w, id);
         }
@@ -250,19 +261,19 @@ impl Live {
 
     /// Handles a role change. Paused calls are retried, and calls forwarded to a former leader stop waiting,
     /// although their requests may still be in flight.
-    pub(super) fn calls_look_again(&mut self, w: &mut Core) {
+    pub(super) fn retry_on_role_change(&mut self, w: &mut Core) {
         let role = self.role.role;
         self.forwards_end(w, |to| attempts::another_leads(role, to as u64 + 1));
         let pausing: Vec<(u64, u32)> = self
             .gateway
             .calls
             .iter()
-            .filter(|(_, call)| call.at == At::Pausing)
+            .filter(|(_, call)| call.at == CallStage::Pausing)
             .map(|(id, call)| (*id, call.round))
             .collect();
         for (call, round) in pausing {
             let after = w.wake_us(self.ix);
-            self.at(w, after, What::Call { call, round });
+            self.at(w, after, SimEvent::Call { call, round });
         }
     }
 
@@ -270,18 +281,18 @@ impl Live {
     pub(super) fn call_expired(&mut self, w: &mut Core, id: u64) -> bool {
         let Some(call) = self.gateway.calls.get_mut(&id) else { return false };
         let answer = match call.at {
-            At::Pausing => call.course.expired(),
-            At::Shard => Answer::Unknown("DEADLINE".into()),
-            At::Forwarded { id: forward, .. } => {
+            CallStage::Pausing => call.retry_state.expired(),
+            CallStage::Shard => Answer::Unknown("DEADLINE".into()),
+            CallStage::Forwarded { id: forward, .. } => {
                 self.gateway.forwards.remove(&forward);
                 attempts::forwarded(Err(ForwardError::Unknown))
             }
         };
         let answer = match answer {
             // As in production, check the deadline once more. It has passed.
-            Answer::Unknown(reason) => match call.course.took(Answer::Unknown(reason), u64::MAX) {
+            Answer::Unknown(reason) => match call.retry_state.on_attempt(Answer::Unknown(reason), u64::MAX) {
                 Step::End(answer) => answer,
-                Step::Again { .. } => call.course.expired(),
+                Step::Again { .. } => call.retry_state.expired(),
             },
             other => other,
         };
@@ -292,23 +303,23 @@ impl Live {
     fn ended(&mut self, w: &mut Core, id: u64, answer: Answer) {
         let Some(call) = self.gateway.calls.remove(&id) else { return };
         let result = attempts::result(call.kind, answer);
-        self.told(w, call.from, result);
+        self.respond(w, call.from, result);
     }
 
-    fn told(&mut self, w: &mut Core, from: From, result: CallResult) {
+    fn respond(&mut self, w: &mut Core, from: CallSource, result: CallResult) {
         w.outcome(&result);
         if let CallResult::Done { index, .. } = &result {
             w.watch.acknowledged(*index);
         }
         match from {
-            From::Client { client, attempt } => {
+            CallSource::Client { client, attempt } => {
                 self.stream_answered(client, &result);
-                let event = port::Event::Answer { attempt, result, leader_hint: self.leader() };
+                let event = port::Event::Response { attempt, result, leader_hint: self.leader() };
                 w.send_to_client(self.ix, client, attempt, event);
             }
-            From::World => self.gateway.world_done.push(result),
-            From::Keeper(kept) => self.keeper_told(kept, &result),
-            From::Office(tag) => w.told.push((tag, Told::Command(result))),
+            CallSource::World => self.gateway.world_done.push(result),
+            CallSource::LeaseTask(pending) => self.lease_command_done(pending, &result),
+            CallSource::Office(tag) => w.office_results.push((tag, TaggedResult::Command(result))),
         }
     }
 
@@ -339,7 +350,7 @@ impl Live {
         }
         self.shards[shard].callers += 1;
         self.input(w, shard, Input::Call { work, attempt, handle: Handle::Received(own) });
-        self.at_mono(w, deadline_ms, What::Received(own));
+        self.at_mono(w, deadline_ms, SimEvent::Received(own));
     }
 
     pub(super) fn received_answered(&mut self, w: &mut Core, own: u64, answer: &Answer) {
@@ -377,7 +388,7 @@ impl Live {
             .calls
             .values()
             .filter_map(|call| match call.at {
-                At::Forwarded { to, id } if ended(to) => Some(id),
+                CallStage::Forwarded { to, id } if ended(to) => Some(id),
                 _ => None,
             })
             .collect();
@@ -391,10 +402,10 @@ impl Live {
     /// Handles a client's linearizable read.
     pub fn read(&mut self, w: &mut Core, client: usize, attempt: port::AttemptId, query: Box<dyn Query>) {
         if let Err(why) = self.serving() {
-            return self.seen(w, client, attempt, Err(why));
+            return self.respond_read(w, client, attempt, Err(why));
         }
         if self.reads_open >= w.tune.reads_max {
-            return self.seen(w, client, attempt, Err(failed(ReadError::Overloaded)));
+            return self.respond_read(w, client, attempt, Err(failed(ReadError::Overloaded)));
         }
         self.reads_open += 1;
         let id = w.next_id();
@@ -405,12 +416,12 @@ impl Live {
 
     pub(super) fn read_answered(&mut self, w: &mut Core, id: u64, result: Result<u64, ReadError>) {
         let Some(read) = self.gateway.reads.remove(&id) else {
-            return w.told.push((id, Told::Read(result.is_ok())));
+            return w.office_results.push((id, TaggedResult::Read(result.is_ok())));
         };
-        let seen = match result {
+        let respond_read = match result {
             Err(error) => Err(failed(error)),
             Ok(_) => match read.query.run(&self.reader.view()) {
-                Ok(seen) => Ok(seen),
+                Ok(respond_read) => Ok(respond_read),
                 Err(error) => {
                     if !self.damaged {
                         w.watch_unreadable(self.ix, &error.to_string());
@@ -419,10 +430,10 @@ impl Live {
                 }
             },
         };
-        self.seen(w, read.client, read.attempt, seen);
+        self.respond_read(w, read.client, read.attempt, respond_read);
     }
 
-    fn seen(
+    fn respond_read(
         &mut self,
         w: &mut Core,
         client: usize,
@@ -430,7 +441,7 @@ impl Live {
         result: Result<port::Observed, ReadFailed>,
     ) {
         w.read_outcome(result.is_ok());
-        let event = port::Event::Seen { attempt, result, leader_hint: self.leader() };
+        let event = port::Event::ReadResponse { attempt, result, leader_hint: self.leader() };
         w.send_to_client(self.ix, client, attempt, event);
     }
 }

@@ -1,10 +1,10 @@
 //! A simulated host: the disk, clock and fault state that outlive a node's process.
 
-use super::{Live, shards::Panics, snapshots::Step};
+use super::{Process, shards::Panics, snapshots::InstallPoint};
 use crate::{
     clock::Clock,
     config::Kind,
-    core::{Core, End},
+    core::{Core, ExitKind},
     files::Blob,
 };
 use okno_checks::invariants::Invariant;
@@ -35,7 +35,7 @@ pub struct Disk {
     pub fail: bool,
     /// If set, the process stops this way during the next append, after messages were sent but before the
     /// append is durable.
-    pub cut: Option<End>,
+    pub cut: Option<ExitKind>,
     /// If set, this fault stops the process while it receives or installs its next snapshot.
     pub armed: Option<Kind>,
 }
@@ -50,7 +50,7 @@ pub struct Machine {
     pub clock: Clock,
     pub disk: Disk,
     pub panics: Arc<Panics>,
-    pub live: Option<Live>,
+    pub process: Option<Process>,
     /// True if stored data on this host was corrupted or wiped.
     pub damaged: bool,
     /// True if the host's data was deleted and reinitialised.
@@ -79,7 +79,7 @@ impl Machine {
             clock: Clock::default(),
             disk: Disk::default(),
             panics: Arc::default(),
-            live: None,
+            process: None,
             damaged: false,
             wiped: false,
             gone: false,
@@ -102,8 +102,8 @@ impl Machine {
     }
 
     /// Returns the number of snapshots installed, including by the running process.
-    pub fn copies_installed(&self) -> u64 {
-        self.installs + self.live.as_ref().map_or(0, |live| live.installs)
+    pub fn snapshots_installed(&self) -> u64 {
+        self.installs + self.process.as_ref().map_or(0, |process| process.installs)
     }
 
     /// Returns the name of the database that `identity` refers to.
@@ -117,36 +117,36 @@ impl Machine {
     }
 
     /// Ends the process and decides which of its writes survive for the next one.
-    pub fn down(&mut self, how: End, w: &mut Core) {
-        let Some(mut live) = self.live.take() else { return };
-        if self.disk.armed == Some(Kind::CutCopy) && live.cut_the_copy() {
+    pub fn down(&mut self, how: ExitKind, w: &mut Core) {
+        let Some(mut process) = self.process.take() else { return };
+        if self.disk.armed == Some(Kind::CutCopy) && process.interrupts_snapshot() {
             self.disk.armed = None;
             w.count(Kind::CutCopy);
         }
-        self.installs += live.installs;
-        if let Some(writing) = live.raft.append.take() {
+        self.installs += process.installs;
+        if let Some(writing) = process.raft.append.take() {
             // The append was never acknowledged, so all, part or none of it may have reached the disk.
             let persist = writing.append.persist;
             let votes = persist.voted || persist.lower.is_some();
             let how_far: usize = w.rng.disk.gen_range(0..4);
             if persist.install.is_some() {
                 let step = match self.disk.armed {
-                    Some(Kind::InstallUnnamed) => Step::Unnamed,
-                    Some(Kind::InstallTorn) => Step::Torn,
-                    Some(Kind::InstallNamed) => Step::Named,
-                    _ => [Step::Unnamed, Step::Torn, Step::Named][how_far.min(2)],
+                    Some(Kind::InstallUnnamed) => InstallPoint::Unnamed,
+                    Some(Kind::InstallTorn) => InstallPoint::Torn,
+                    Some(Kind::InstallNamed) => InstallPoint::Named,
+                    _ => [InstallPoint::Unnamed, InstallPoint::Torn, InstallPoint::Named][how_far.min(2)],
                 };
                 let before = self.live_directory();
                 let tear = w.rng.disk.gen_range(0..TORN_MAX);
-                let came_to = live.break_install(persist, step, how, tear, &self.medium);
+                let came_to = process.break_install(persist, step, how, tear, &self.medium);
                 let named = self.live_directory() != before;
-                if named != (came_to == Some(Step::Named)) {
+                if named != (came_to == Some(InstallPoint::Named)) {
                     let detail = format!(
                         "node {}: the end came in an install at {came_to:?}, and `identity` names {} database",
-                        live.ix + 1,
+                        process.ix + 1,
                         if named { "the new" } else { "the old" }
                     );
-                    w.watch.breach(Invariant::StopsWhenWrong, detail);
+                    w.watch.violation(Invariant::StopsWhenWrong, detail);
                 }
                 self.installs += u64::from(named);
                 if came_to == Some(step)
@@ -154,19 +154,22 @@ impl Machine {
                 {
                     w.count(kind);
                 }
-            } else if how_far == 0 && votes && how != End::Killed && slots_sound(&self.medium) {
+            } else if how_far == 0 && votes && how != ExitKind::Killed && slots_intact(&self.medium) {
                 self.medium.tear_next_write(w.rng.disk.gen_range(0..TORN_MAX));
-                if steps::vote(&mut live.identity, &persist).is_ok() {
+                if steps::write_vote(&mut process.identity, &persist).is_ok() {
                     // Nothing was written, so cancel the tear before it hits a later write.
-                    self.medium.spare_next_write();
+                    self.medium.cancel_tear();
                 }
             } else if how_far >= 1 {
                 let hard_state = persist.hard_state;
-                let written = steps::vote(&mut live.identity, &persist);
+                let written = steps::write_vote(&mut process.identity, &persist);
                 debug_assert!(written.is_ok(), "memory takes it");
                 if how_far >= 2 {
-                    let written =
-                        live.log.persist(persist.entries, hard_state, how_far == 3 && how != End::Killed);
+                    let written = process.log.persist(
+                        persist.entries,
+                        hard_state,
+                        how_far == 3 && how != ExitKind::Killed,
+                    );
                     debug_assert!(written.is_ok(), "memory takes it");
                 }
             }
@@ -174,16 +177,16 @@ impl Machine {
         let directory = self.live_directory().unwrap_or_default();
         let unsynced = self.engine().map_or(0, |engine| engine.unsynced());
         let keep = match how {
-            End::Killed => unsynced,
+            ExitKind::Killed => unsynced,
             // Often lose all or none of the unsynced writes, and otherwise a suffix.
-            End::PowerLost | End::FsyncFailed => match w.rng.disk.gen_range(0..4) {
+            ExitKind::PowerLost | ExitKind::FsyncFailed => match w.rng.disk.gen_range(0..4) {
                 0 => 0,
                 1 => unsynced,
                 _ => w.rng.disk.gen_range(0..=unsynced),
             },
         };
-        drop(live);
-        let killed = how == End::Killed;
+        drop(process);
+        let killed = how == ExitKind::Killed;
         self.store = self
             .store
             .crash(&directory, keep, |loose| if killed { loose } else { w.rng.disk.gen_range(0..=loose) });
@@ -196,21 +199,21 @@ impl Machine {
     /// Tears an identity slot, as a power failure during its write would. Does nothing while the other slot
     /// is damaged, because `identity` is not designed to survive two faults at once.
     pub fn tear(&mut self, w: &mut Core) {
-        if !slots_sound(&self.medium) {
+        if !slots_intact(&self.medium) {
             return;
         }
-        let Some(live) = &mut self.live else { return };
+        let Some(process) = &mut self.process else { return };
         self.medium.tear_next_write(w.rng.disk.gen_range(0..TORN_MAX));
-        let last = live.log.last_index();
-        let term = live.log.term(last).ok().flatten().unwrap_or(0);
+        let last = process.log.last_index();
+        let term = process.log.term(last).ok().flatten().unwrap_or(0);
         // An unchanged record is not written, and the tear must not hit a later write.
-        if steps::note_synced(&mut live.identity, (term, last)).is_ok() {
+        if steps::record_synced(&mut process.identity, (term, last)).is_ok() {
             // This is harmless even if fully written, because the synced watermark may always be lower.
             if last > 0 {
-                let torn = live.identity.update(|r| (r.synced_term, r.synced_index) = (0, 0));
+                let torn = process.identity.update(|r| (r.synced_term, r.synced_index) = (0, 0));
                 debug_assert!(torn.is_err(), "the power went");
             } else {
-                self.medium.spare_next_write();
+                self.medium.cancel_tear();
             }
         }
     }
@@ -225,17 +228,17 @@ impl Machine {
 
     /// Flips a byte in one identity slot, provided that the other slot can replace it. Returns true if it
     /// did.
-    pub fn rot_identity(&mut self, slot: usize, byte: usize) -> bool {
-        let sound = slots_sound(&self.medium);
-        if sound {
-            self.medium.rot(slot, byte);
+    pub fn corrupt_identity(&mut self, slot: usize, byte: usize) -> bool {
+        let intact = slots_intact(&self.medium);
+        if intact {
+            self.medium.corrupt(slot, byte);
         }
-        sound
+        intact
     }
 
     /// Flips a bit in a stored value and returns its column family and key. Each family is equally likely,
     /// whatever its size.
-    pub fn rot(&mut self, pick: u64) -> Option<String> {
+    pub fn corrupt(&mut self, pick: u64) -> Option<String> {
         const FAMILIES: [Cf; 5] = [Cf::Log, Cf::Entity, Cf::Journal, Cf::Request, Cf::Outbox];
         let cf = FAMILIES[usize::try_from(pick % 5).unwrap_or(0)];
         let mut rows: Vec<(Vec<u8>, Vec<u8>)> = Vec::new();
@@ -256,21 +259,21 @@ impl Machine {
         batch.put(cf, key, value);
         engine.write(batch, Sync::Yes).ok()?;
         self.damaged = true;
-        if let Some(live) = &mut self.live {
-            live.damaged = true;
+        if let Some(process) = &mut self.process {
+            process.damaged = true;
         }
         Some(what)
     }
 }
 
 /// Returns true if both identity slots are written, readable and interchangeable.
-pub(super) fn slots_sound(medium: &MemoryIdentity) -> bool {
-    let alone = |slot| {
+pub(super) fn slots_intact(medium: &MemoryIdentity) -> bool {
+    let directory_in = |slot| {
         let bytes = medium.read(slot).ok()??;
-        let mut alone = MemoryIdentity::new();
-        alone.write(slot, &bytes).ok()?;
-        Some(Identity::open(Box::new(alone)).ok()?.record().live_directory.clone())
+        let mut directory_in = MemoryIdentity::new();
+        directory_in.write(slot, &bytes).ok()?;
+        Some(Identity::open(Box::new(directory_in)).ok()?.record().live_directory.clone())
     };
     // After a snapshot install, the older slot refers to a deleted database until the next write.
-    alone(0).is_some_and(|one| alone(1) == Some(one))
+    directory_in(0).is_some_and(|one| directory_in(1) == Some(one))
 }

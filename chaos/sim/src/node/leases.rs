@@ -8,8 +8,8 @@
 //!
 //! Invariant: the leader state belongs to one term and is discarded when that term ends.
 
-use super::{Live, Map, Phase, gateway::From};
-use crate::{clients::places, core::Core, net::Packet, port::Word};
+use super::{Map, Phase, Process, gateway::CallSource};
+use crate::{clients::places, core::Core, net::Packet, port::Notice};
 use okno_cluster::api::Role;
 use okno_domain::{
     channel::{Channel, Command as ChannelCommand, Event, MessageState, Move},
@@ -21,10 +21,10 @@ use okno_runtime::{
     attendance::{Ledger, is_final},
     call::CallResult,
     channels::{
-        Ask, Delivered, LeaderAnswer,
+        DeliveryRef, LeaderRequest, LeaderResponse,
         leases::{Leases, Phase as Clock},
     },
-    codec::{self, What},
+    codec::{self, RecordKind},
     load::{load_state, unreadable},
     work::entity_key,
 };
@@ -42,7 +42,7 @@ const HISTORY_PAGE: usize = 256;
 
 /// A command of a lease task that is in progress.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Kept {
+pub enum LeaseCommand {
     /// Expires deliveries of this channel.
     Lapse(String),
     Station {
@@ -53,7 +53,7 @@ pub enum Kept {
 }
 
 #[derive(Default)]
-pub(super) struct Keepers {
+pub(super) struct LeaseTasks {
     /// The leadership term that `leases` and `ledger` belong to.
     term: Option<u64>,
     leases: Leases,
@@ -64,10 +64,10 @@ pub(super) struct Keepers {
     stations: Map<String, u64>,
 }
 
-impl Live {
+impl Process {
     /// Runs the lease tasks. It is called every 250 ms with gossip, whereas production reports workstations
     /// every 2 s and checks deadlines every 200 ms.
-    pub(super) fn keep(&mut self, w: &mut Core) {
+    pub(super) fn run_lease_tasks(&mut self, w: &mut Core) {
         if self.phase != Phase::Serving {
             return;
         }
@@ -75,21 +75,21 @@ impl Live {
         if let Err(error) = self.follow_term(now) {
             return self.failed(w, "channels or queues cannot be read", &error);
         }
-        self.tend_streams(w);
-        self.tell_of_stations(w, now);
-        self.say_what_ran_out(w, now);
+        self.maintain_streams(w);
+        self.report_stations(w, now);
+        self.submit_expired(w, now);
     }
 
     /// Initialises or discards the leader state when leadership changes.
     fn follow_term(&mut self, now: u64) -> Result<(), StorageError> {
         let term = self.role.leading_term();
-        if self.keepers.term == term {
+        if self.lease_tasks.term == term {
             // The ledger resets itself after a stall, and must be initialised again.
             if let Some(term) = term
-                && self.keepers.ledger.term() != Some(term)
+                && self.lease_tasks.ledger.term() != Some(term)
             {
                 let leased = self.leased()?;
-                self.keepers.ledger.begin(term, leased, LEASE_MS, now);
+                self.lease_tasks.ledger.begin(term, leased, LEASE_MS, now);
             }
             return Ok(());
         }
@@ -102,8 +102,8 @@ impl Live {
             }
             ledger.begin(term, self.leased()?, LEASE_MS, now);
         }
-        let stations = std::mem::take(&mut self.keepers.stations);
-        self.keepers = Keepers { term, leases, ledger, stations, ..Keepers::default() };
+        let stations = std::mem::take(&mut self.lease_tasks.stations);
+        self.lease_tasks = LeaseTasks { term, leases, ledger, stations, ..LeaseTasks::default() };
         Ok(())
     }
 
@@ -120,20 +120,20 @@ impl Live {
 
     fn take_up(&self, leases: &mut Leases, code: &str, found: Clock, now: u64) -> Result<(), StorageError> {
         if let Some(read) = load_state::<Channel>(&self.reader.view(), &places::channel(code))? {
-            leases.take_up(code, &read.state, read.head_index, found, now);
+            leases.reload(code, &read.state, read.head_index, found, now);
         }
         Ok(())
     }
 
     /// Updates the leases of the channels that a slice changed.
-    pub(super) fn keepers_applied(&mut self, w: &mut Core, slice: &AppliedSlice) -> Result<(), StorageError> {
-        if self.keepers.term.is_none() {
+    pub(super) fn leases_applied(&mut self, w: &mut Core, slice: &AppliedSlice) -> Result<(), StorageError> {
+        if self.lease_tasks.term.is_none() {
             return Ok(());
         }
         let moved: BTreeSet<String> = slice
             .entries
             .iter()
-            .filter(|entry| entry.moved)
+            .filter(|entry| entry.changed)
             .filter_map(|entry| entry.entity.as_ref())
             .filter(|entity| entity.kind() == Kind::Channel.name())
             .map(|entity| entity.id().to_owned())
@@ -143,15 +143,15 @@ impl Live {
 
     /// Updates a channel's leases from its newly applied events.
     fn catch_up(&mut self, w: &mut Core, code: &str) -> Result<(), StorageError> {
-        let mut leases = std::mem::take(&mut self.keepers.leases);
+        let mut leases = std::mem::take(&mut self.lease_tasks.leases);
         let taken = self.catch_up_in(w, &mut leases, code);
-        self.keepers.leases = leases;
+        self.lease_tasks.leases = leases;
         taken
     }
 
     fn catch_up_in(&self, w: &mut Core, leases: &mut Leases, code: &str) -> Result<(), StorageError> {
         let now = self.now_ms(w);
-        let term = self.keepers.term;
+        let term = self.lease_tasks.term;
         let Some(mut after) = leases.through(code) else {
             return self.take_up(leases, code, Clock::Delivered, now);
         };
@@ -163,10 +163,10 @@ impl Live {
                 let events: Result<Vec<Event>, _> = row
                     .events
                     .iter()
-                    .map(|record| codec::decode(What::Event(Kind::Channel), record))
+                    .map(|record| codec::decode(RecordKind::Event(Kind::Channel), record))
                     .collect();
                 let events = events.map_err(|error| unreadable(&key, &error))?;
-                leases.moved(code, row.index, &events, now);
+                leases.on_commit(code, row.index, &events, now);
                 for event in &events {
                     if let (Event::Moved { message, why: Move::Progressed }, Some(services), Some(term)) =
                         (event, &mut w.watch.services, term)
@@ -183,23 +183,23 @@ impl Live {
         }
     }
 
-    fn say_what_ran_out(&mut self, w: &mut Core, now: u64) {
-        let Some(term) = self.keepers.term else { return };
-        for (code, lapsed) in self.keepers.leases.due(now, &self.keepers.lapsing.clone()) {
-            self.keepers.lapsing.insert(code.clone());
+    fn submit_expired(&mut self, w: &mut Core, now: u64) {
+        let Some(term) = self.lease_tasks.term else { return };
+        for (code, lapsed) in self.lease_tasks.leases.due(now, &self.lease_tasks.lapsing.clone()) {
+            self.lease_tasks.lapsing.insert(code.clone());
             if let Some(services) = &mut w.watch.services {
                 services.lapses(term, &lapsed);
             }
             let target = places::channel(&code);
             let command = AnyCommand::Channel(ChannelCommand::Lapse { lapsed, term });
-            self.keeper_calls(w, Kept::Lapse(code), &target, command);
+            self.submit_lease_command(w, LeaseCommand::Lapse(code), &target, command);
         }
-        self.keepers.ledger.look(now);
-        for (workstation, there) in self.keepers.ledger.wanted().clone() {
+        self.lease_tasks.ledger.poll(now);
+        for (workstation, there) in self.lease_tasks.ledger.pending().clone() {
             let of = places::HALLS.iter().flat_map(|hall| places::WINDOWS.map(|window| (*hall, window)));
             let mut of = of.filter(|(hall, window)| places::workstation(hall, window).id == workstation);
             let Some((hall, window)) = of.next() else { continue };
-            if !self.keepers.commanding.insert(workstation.clone()) {
+            if !self.lease_tasks.commanding.insert(workstation.clone()) {
                 continue;
             }
             let window = window.to_owned();
@@ -208,103 +208,110 @@ impl Live {
             } else {
                 QueueCommand::Unattended { window, term }
             };
-            let kept = Kept::Station { term, workstation, there };
-            self.keeper_calls(w, kept, &places::queue(hall), AnyCommand::Queue(command));
+            let pending = LeaseCommand::Station { term, workstation, there };
+            self.submit_lease_command(w, pending, &places::queue(hall), AnyCommand::Queue(command));
         }
     }
 
-    fn keeper_calls(&mut self, w: &mut Core, kept: Kept, target: &EntityRef, command: AnyCommand) {
+    fn submit_lease_command(
+        &mut self,
+        w: &mut Core,
+        pending: LeaseCommand,
+        target: &EntityRef,
+        command: AnyCommand,
+    ) {
         let millis = u64::try_from(self.wall_ms(w)).unwrap_or(0);
         let id = uuid::Builder::from_unix_timestamp_millis(millis, &w.rng.threads.r#gen()).into_uuid();
         let origin = Origin { principal: self.env.node.clone(), workstation: String::new() };
         if let Some(services) = &mut w.watch.services {
-            services.asked(id, &origin.principal, target, &command);
+            services.record_call(id, &origin.principal, target, &command);
         }
         let deadline_ms = self.now_ms(w) + COMMAND_WITHIN_MS;
-        self.call(w, From::Keeper(kept), origin, (id, [0; 32]), target, command, 1, deadline_ms);
+        self.call(w, CallSource::LeaseTask(pending), origin, (id, [0; 32]), target, command, 1, deadline_ms);
     }
 
     /// Handles the result of a lease task's command.
-    pub(super) fn keeper_told(&mut self, kept: Kept, result: &CallResult) {
-        match kept {
-            Kept::Lapse(code) => {
-                self.keepers.lapsing.remove(&code);
+    pub(super) fn lease_command_done(&mut self, pending: LeaseCommand, result: &CallResult) {
+        match pending {
+            LeaseCommand::Lapse(code) => {
+                self.lease_tasks.lapsing.remove(&code);
             }
-            Kept::Station { term, workstation, there } => {
-                self.keepers.commanding.remove(&workstation);
+            LeaseCommand::Station { term, workstation, there } => {
+                self.lease_tasks.commanding.remove(&workstation);
                 let settled = match result {
                     CallResult::Done { .. } => true,
                     CallResult::Refused(refusal) => is_final(&refusal.reason),
                     CallResult::NotApplied { .. } | CallResult::Unknown { .. } => false,
                 };
                 if settled {
-                    self.keepers.ledger.settled(term, &workstation, there);
+                    self.lease_tasks.ledger.settled(term, &workstation, there);
                 }
             }
         }
     }
 
-    fn tell_of_stations(&mut self, w: &mut Core, now: u64) {
-        self.keepers.stations.retain(|_, until| *until > now);
-        let standing: Vec<(String, u64)> =
-            self.keepers.stations.iter().map(|(name, until)| (name.clone(), until - now)).collect();
+    fn report_stations(&mut self, w: &mut Core, now: u64) {
+        self.lease_tasks.stations.retain(|_, until| *until > now);
+        let attached: Vec<(String, u64)> =
+            self.lease_tasks.stations.iter().map(|(name, until)| (name.clone(), until - now)).collect();
         match self.role.role {
-            Role::Leader { .. } => self.keepers.ledger.hear(standing, now),
-            Role::Follower { leader: Some(leader) } if !standing.is_empty() => {
-                w.send_news(self.ix, Self::place(leader), Packet::Attendance(standing));
+            Role::Leader { .. } => self.lease_tasks.ledger.record_report(attached, now),
+            Role::Follower { leader: Some(leader) } if !attached.is_empty() => {
+                w.send_lossy(self.ix, Self::index_of(leader), Packet::Attendance(attached));
             }
             Role::Follower { .. } | Role::Candidate => {}
         }
     }
 
     /// Handles another node's report of its attached workstations.
-    pub fn told_of_stations(&mut self, w: &Core, standing: Vec<(String, u64)>) {
+    pub fn on_stations_report(&mut self, w: &Core, attached: Vec<(String, u64)>) {
         let now = self.now_ms(w);
-        self.keepers.ledger.hear(standing, now);
+        self.lease_tasks.ledger.record_report(attached, now);
     }
 
     /// Handles a one-way message from an attached program. Returns false if the node is not serving.
-    pub fn hear_word(&mut self, w: &mut Core, client: usize, word: Word) -> bool {
+    pub fn on_notice(&mut self, w: &mut Core, client: usize, notice: Notice) -> bool {
         if self.phase != Phase::Serving {
             return false;
         }
-        match word {
-            Word::Here { workstation } => {
+        match notice {
+            Notice::Heartbeat { workstation } => {
                 let until = self.now_ms(w) + LEASE_MS;
-                self.keepers.stations.insert(workstation, until);
+                self.lease_tasks.stations.insert(workstation, until);
             }
-            Word::Stream { channel, connector, up } => self.on_stream(w, client, (channel, connector), up),
+            Notice::Stream { channel, connector, up } => self.on_stream(w, client, (channel, connector), up),
         }
         true
     }
 
     /// Answers a node's query about deliveries on the leader, as production's channel task does.
-    pub(super) fn answer_of_deliveries(&mut self, w: &mut Core, ask: &Ask) -> LeaderAnswer {
-        let Some(term) = self.keepers.term.filter(|term| self.role.leading_term() == Some(*term)) else {
-            return LeaderAnswer::NotLeading;
+    pub(super) fn answer_deliveries(&mut self, w: &mut Core, query: &LeaderRequest) -> LeaderResponse {
+        let Some(term) = self.lease_tasks.term.filter(|term| self.role.leading_term() == Some(*term)) else {
+            return LeaderResponse::NotLeading;
         };
-        let (Ask::Acknowledge { channel, .. }
-        | Ask::Lost { channel, .. }
-        | Ask::Resumed { channel, .. }
-        | Ask::Holds { channel, .. }) = ask
+        let (LeaderRequest::Acknowledge { channel, .. }
+        | LeaderRequest::Lost { channel, .. }
+        | LeaderRequest::Resumed { channel, .. }
+        | LeaderRequest::Holds { channel, .. }) = query
         else {
-            return LeaderAnswer::NotLeading;
+            return LeaderResponse::NotLeading;
         };
         if let Err(error) = self.catch_up(w, channel) {
             self.failed(w, "a channel cannot be read", &error);
-            return LeaderAnswer::NotLeading;
+            return LeaderResponse::NotLeading;
         }
         let now = self.now_ms(w);
-        let told = self.keepers.leases.answer(ask, now);
-        if let (Ask::Acknowledge { deliveries, .. }, LeaderAnswer::Acknowledged(reasons)) = (ask, &told)
+        let response = self.lease_tasks.leases.respond(query, now);
+        if let (LeaderRequest::Acknowledge { deliveries, .. }, LeaderResponse::Acknowledged(reasons)) =
+            (query, &response)
             && let Some(services) = &mut w.watch.services
         {
-            for (Delivered { id, token }, _) in
+            for (DeliveryRef { id, token }, _) in
                 deliveries.iter().zip(reasons).filter(|(_, why)| why.is_empty())
             {
                 services.acknowledged(term, id, *token);
             }
         }
-        told
+        response
     }
 }

@@ -1,5 +1,5 @@
 //! A simulated host and the node that runs on it. The host, with its disk and clocks, outlives the process. A
-//! running process is a [`Live`]: production stores and pure state machines, driven by virtual threads. Each
+//! running process is a [`Process`]: production stores and pure state machines, driven by virtual threads. Each
 //! submodule stands in for one of the production shells (threads, actors or tasks) around those state
 //! machines.
 
@@ -14,32 +14,32 @@ mod snapshots;
 mod streams;
 mod tasks;
 
-pub use gateway::From;
+pub use gateway::CallSource;
 pub use host::{Disk, Machine};
 pub use shards::Handle;
 
 use crate::{
     clock::Clock,
     config::Kind,
-    core::{Core, End, Exit},
-    queue::{Wakeup, What},
+    core::{Core, Exit, ExitKind},
+    queue::{SimEvent, Wakeup},
 };
 use gateway::Gateway;
-use leases::Keepers;
+use leases::LeaseTasks;
 use okno_cluster::{
     ClusterSettings,
     api::{Role, RoleState},
     core::{
-        clock::Verdict,
+        clock::ClockCheck,
         driver::{SYNCED_EVERY_MS, Timing},
         event::Event,
-        log_view::Unreadable,
+        log_view::LogReadError,
         mailbox::Mailbox,
         open::{OpenError, open},
         pins::Members,
         steps,
         table::Table,
-        turn::{Append, Turns},
+        turn::{Append, TurnRunner},
     },
     shell::peers::Peers,
 };
@@ -57,11 +57,11 @@ use okno_storage::{
     identity::Identity,
     log::{LogEntry, LogStore},
     members::{MemberChange, Members as MemberTable},
-    snapshot::{Home, MemoryHome},
+    snapshot::{DatabaseHome, MemoryHome},
     state::{StateReader, StateStore},
 };
-use shards::Host;
-use snapshots::Copies;
+use shards::ShardHost;
+use snapshots::Snapshots;
 use std::{
     cell::Cell,
     collections::{BTreeMap, VecDeque},
@@ -93,7 +93,7 @@ struct RaftThread {
     /// The time at which the last append began.
     began_us: u64,
     /// The number of membership changes requested here and not yet answered. A hung disk keeps them waiting.
-    changes_asked: usize,
+    changes_requested: usize,
 }
 
 /// A log append in progress.
@@ -125,7 +125,7 @@ pub enum Phase {
 }
 
 /// A running node process.
-pub struct Live {
+pub struct Process {
     pub ix: usize,
     pub boot: u32,
     began_us: u64,
@@ -138,8 +138,8 @@ pub struct Live {
     state: StateStore,
     pub reader: StateReader,
     /// The raft thread's state. It is `None` during a turn and after the thread has ended.
-    turns: Option<Box<Turns>>,
-    unreadable: Unreadable,
+    turns: Option<Box<TurnRunner>>,
+    unreadable: LogReadError,
     founded: bool,
     /// True if this process applied the founding commit.
     founded_here: bool,
@@ -155,7 +155,7 @@ pub struct Live {
     reads_open: usize,
     raft: RaftThread,
     apply: ApplyThread,
-    shards: Vec<Host>,
+    shards: Vec<ShardHost>,
     env: Arc<CellEnv>,
     /// The cluster generation that cells see. Installing a snapshot may raise it.
     generation: Arc<AtomicU64>,
@@ -164,17 +164,17 @@ pub struct Live {
     courier: Task<Courier, courier::Event>,
     scanner: Task<Scanner, timers::Event>,
     /// The leadership term last reported to the courier and the timer scanner.
-    told_term: Option<Option<u64>>,
+    notified_term: Option<Option<u64>>,
     gateway: Gateway,
-    keepers: Keepers,
+    lease_tasks: LeaseTasks,
     owners: Owners,
     streams: streams::Streams,
     home: Arc<MemoryHome>,
-    copies: Copies,
+    snapshots: Snapshots,
     /// The number of snapshots that this process has installed.
     installs: u64,
     /// A membership change that apply has reached and that awaits the raft thread's response.
-    reached: Option<(LogEntry, steps::Reached)>,
+    reached: Option<(LogEntry, steps::ReachedChange)>,
 }
 
 /// The reason that a process failed to start.
@@ -183,14 +183,14 @@ pub enum StartError {
     /// An I/O error, which a restart may clear.
     Io(String),
     /// The data on disk is invalid.
-    Wrong(String),
+    InvalidData(String),
 }
 
 impl core::convert::From<StorageError> for StartError {
     fn from(error: StorageError) -> Self {
         match error {
             StorageError::Io { .. } | StorageError::Engine(_) => Self::Io(error.to_string()),
-            _ => Self::Wrong(error.to_string()),
+            _ => Self::InvalidData(error.to_string()),
         }
     }
 }
@@ -205,23 +205,24 @@ pub fn timing(seed: u64) -> Timing {
     Timing { caught_up: CAUGHT_UP, ..timing }
 }
 
-impl Live {
+impl Process {
     /// Starts a process from the contents of the host's disk.
-    pub fn start(machine: &Machine, boot: u32, seed: u64, w: &mut Core) -> Result<Self, StartError> {
-        let identity = Identity::open(Box::new(machine.medium.clone()))?;
+    pub fn start(host: &Machine, boot: u32, seed: u64, w: &mut Core) -> Result<Self, StartError> {
+        let identity = Identity::open(Box::new(host.medium.clone()))?;
         let record = identity.record().clone();
-        let home = MemoryHome::new(&machine.store, &record.live_directory)
-            .ok_or_else(|| StartError::Wrong("the database that `identity` names is not there".into()))?;
+        let home = MemoryHome::new(&host.store, &record.live_directory).ok_or_else(|| {
+            StartError::InvalidData("the database that `identity` names is not there".into())
+        })?;
         let engine: Arc<dyn Engine> = home.engine();
         let logger = slog::Logger::root(slog::Discard, slog::o!());
         let opened =
             open(&engine, &record, timing(seed), u64::from(boot), &logger).map_err(|error| match error {
                 OpenError::Storage(error) => StartError::from(error),
-                other => StartError::Wrong(other.to_string()),
+                other => StartError::InvalidData(other.to_string()),
             })?;
-        let driver = opened.driver.map_err(|wrong| StartError::Wrong(wrong.reason))?;
+        let driver = opened.driver.map_err(|wrong| StartError::InvalidData(wrong.reason))?;
         let ix = usize::try_from(record.node_id - 1).unwrap_or(usize::MAX);
-        if !machine.damaged {
+        if !host.damaged {
             w.watch.begins_with(ix, driver.term(), driver.vote());
         }
         let reader = opened.state.reader();
@@ -238,15 +239,15 @@ impl Live {
         let mut live = Self {
             ix,
             boot,
-            began_us: machine.clock.mono_us(w.now),
-            clock: machine.clock,
+            began_us: host.clock.mono_us(w.now),
+            clock: host.clock,
             phase,
-            damaged: machine.damaged,
+            damaged: host.damaged,
             identity,
             log: opened.log,
             state: opened.state,
             reader: reader.clone(),
-            turns: Some(Box::new(Turns::new(driver))),
+            turns: Some(Box::new(TurnRunner::new(driver))),
             unreadable: opened.unreadable,
             founded: opened.founded,
             founded_here: false,
@@ -260,7 +261,9 @@ impl Live {
             reads_open: 0,
             raft: RaftThread::default(),
             apply: ApplyThread { watermark: applied, ..ApplyThread::default() },
-            shards: (0..w.tune.shards).map(|id| Host::new(id, w.tune.shard.clone(), w.tune.shards)).collect(),
+            shards: (0..w.tune.shards)
+                .map(|id| ShardHost::new(id, w.tune.shard.clone(), w.tune.shards))
+                .collect(),
             env: Arc::new(CellEnv {
                 worlds: Arc::clone(&worlds),
                 depths: Arc::clone(&depths),
@@ -270,31 +273,31 @@ impl Live {
             }),
             generation,
             worlds,
-            panics: Arc::clone(&machine.panics),
+            panics: Arc::clone(&host.panics),
             courier: Task { core: Courier::new(depths), inbox: VecDeque::new(), wake: Wakeup::default() },
             scanner: Task {
                 core: Scanner::new(w.tune.marker_every_ms),
                 inbox: VecDeque::new(),
                 wake: Wakeup::default(),
             },
-            told_term: None,
+            notified_term: None,
             gateway: Gateway::default(),
-            keepers: Keepers::default(),
+            lease_tasks: LeaseTasks::default(),
             owners: Owners::default(),
             streams: streams::Streams::default(),
             home: Arc::new(home),
-            copies: Copies::new(machine.disk.armed == Some(Kind::CutCopy)),
+            snapshots: Snapshots::new(host.disk.armed == Some(Kind::CutCopy)),
             installs: 0,
             reached: None,
         };
-        w.of[ix] = record.cluster;
+        w.cluster_of[ix] = record.cluster;
         w.members(ix, live.members.table());
-        live.tell_role(w);
-        live.look_at_pins(w);
+        live.notify_role(w);
+        live.check_pins(w);
         let first = live.clock.span_us(TICK_MS * 1_000);
-        live.at(w, first, What::Tick);
+        live.at(w, first, SimEvent::Tick);
         let gossip = 1 + w.wake_us(ix) * 50;
-        live.at(w, gossip, What::Gossip);
+        live.at(w, gossip, SimEvent::Gossip);
         Ok(live)
     }
 
@@ -306,15 +309,15 @@ impl Live {
     }
 
     pub fn wall_ms(&self, w: &Core) -> i64 {
-        self.clock.wall_ms(w.now, w.together_ms)
+        self.clock.wall_ms(w.now, w.global_jump_ms)
     }
 
-    fn at(&self, w: &mut Core, after_us: u64, what: What) {
+    fn at(&self, w: &mut Core, after_us: u64, what: SimEvent) {
         w.at_node(self.ix, self.boot, after_us, what);
     }
 
     /// Schedules an event at a time on this host's monotonic clock.
-    fn at_mono(&self, w: &mut Core, at_ms: u64, what: What) {
+    fn at_mono(&self, w: &mut Core, at_ms: u64, what: SimEvent) {
         let after = self.after_us(w, at_ms);
         self.at(w, after, what);
     }
@@ -326,8 +329,8 @@ impl Live {
     }
 
     /// Compares this node's clock with its peers' clocks.
-    fn verdict(&self, w: &Core) -> Verdict {
-        self.peers.verdict(self.wall_ms(w), self.now_ms(w))
+    fn clock_status(&self, w: &Core) -> ClockCheck {
+        self.peers.check_clocks(self.wall_ms(w), self.now_ms(w))
     }
 
     pub fn is_open(&self) -> bool {
@@ -376,7 +379,7 @@ impl Live {
 
     /// Returns true if a membership change is requested and unanswered, or is in the log and not yet applied.
     pub fn is_changing(&self) -> bool {
-        let asked = self.raft.changes_asked > 0 && self.phase != Phase::Quarantined;
+        let asked = self.raft.changes_requested > 0 && self.phase != Phase::Quarantined;
         asked || self.turns.as_ref().is_some_and(|turns| turns.driver.is_changing())
     }
 
@@ -388,12 +391,12 @@ impl Live {
 
     /// Requests a membership change. The result is visible only in the member table.
     pub fn change(&mut self, w: &mut Core, change: MemberChange) {
-        self.raft.changes_asked += 1;
+        self.raft.changes_requested += 1;
         self.push(w, Event::Change { ticket: 0, change, dry_run: false });
     }
 
     pub fn applied(&self) -> u64 {
-        self.state.mark().index
+        self.state.position().index
     }
 
     pub fn watermark(&self) -> u64 {
@@ -401,7 +404,7 @@ impl Live {
     }
 
     /// Makes the process exit after the current event.
-    fn exit(&self, w: &mut Core, how: End, reason: String, expected: bool) {
+    fn exit(&self, w: &mut Core, how: ExitKind, reason: String, expected: bool) {
         let expected = expected || self.damaged;
         w.exits.push(Exit { node: self.ix, how, reason, expected });
     }
@@ -410,7 +413,7 @@ impl Live {
     fn failed(&mut self, w: &mut Core, what: &str, error: &StorageError) {
         match error {
             StorageError::Io { .. } | StorageError::Engine(_) => {
-                self.exit(w, End::Killed, format!("{what}: {error}"), false);
+                self.exit(w, ExitKind::Killed, format!("{what}: {error}"), false);
             }
             _ => self.quarantine(w, &format!("{what}: {error}")),
         }
@@ -431,58 +434,62 @@ impl Live {
     }
 
     /// Handles one event of this process. Returns false if the event was outdated and had no effect.
-    pub fn on(&mut self, what: What, due: u64, w: &mut Core) -> bool {
+    pub fn on(&mut self, what: SimEvent, due: u64, w: &mut Core) -> bool {
         match what {
-            What::Tick => self.tick(w),
-            What::Raft => {
+            SimEvent::Tick => self.tick(w),
+            SimEvent::Raft => {
                 if !self.raft.wake.take(due) {
                     return false;
                 }
                 self.raft_turn(w);
             }
-            What::Disk => self.disk_done(w),
-            What::Apply => {
+            SimEvent::Disk => self.disk_done(w),
+            SimEvent::Apply => {
                 if !self.apply.wake.take(due) {
                     return false;
                 }
                 self.apply_turn(w);
             }
-            What::Shard(shard) => {
+            SimEvent::Shard(shard) => {
                 let shard = usize::from(shard);
                 if !self.shards[shard].wake.take(due) {
                     return false;
                 }
                 self.shard_turn(w, shard);
             }
-            What::Decide { shard, activation } => self.decide(w, usize::from(shard), activation),
-            What::Courier => {
+            SimEvent::Decide { shard, activation } => self.decide(w, usize::from(shard), activation),
+            SimEvent::Courier => {
                 if !self.courier.wake.take(due) {
                     return false;
                 }
                 self.courier_turn(w);
             }
-            What::Scanner => {
+            SimEvent::Scanner => {
                 if !self.scanner.wake.take(due) {
                     return false;
                 }
                 self.scanner_turn(w);
             }
-            What::Gossip => self.gossip(w),
-            What::Call { call, round } => return self.call_again(w, call, round),
-            What::Deadline(call) => return self.call_expired(w, call),
-            What::Received(id) => return self.received_expired(w, id),
-            What::Watchdog { append } => {
+            SimEvent::Gossip => self.gossip(w),
+            SimEvent::Call { call, round } => return self.call_again(w, call, round),
+            SimEvent::Deadline(call) => return self.call_expired(w, call),
+            SimEvent::Received(id) => return self.received_expired(w, id),
+            SimEvent::Watchdog { append } => {
                 if self.raft.append.as_ref().is_none_or(|a| a.number != append) {
                     return false;
                 }
-                self.exit(w, End::Killed, "the disk does not answer".into(), true);
+                self.exit(w, ExitKind::Killed, "the disk does not answer".into(), true);
             }
-            What::Copy => self.take_copy(w),
-            What::CopyPatience(transfer) => self.transfer_patience(w, transfer),
-            What::Cut(how) => self.exit(w, how, "the end came during an append".into(), true),
-            What::Halt => self.exit(w, End::Killed, "stopped".into(), true),
-            What::Unreachable(node) => self.unreachable(w, node),
-            What::Arrive(_) | What::Client { .. } | What::Start { .. } | What::Fault(_) | What::Office(_) => {
+            SimEvent::Snapshot => self.take_snapshot(w),
+            SimEvent::SnapshotTimeout(transfer) => self.check_transfer_timeout(w, transfer),
+            SimEvent::Cut(how) => self.exit(w, how, "the end came during an append".into(), true),
+            SimEvent::Halt => self.exit(w, ExitKind::Killed, "stopped".into(), true),
+            SimEvent::Unreachable(node) => self.unreachable(w, node),
+            SimEvent::Arrive(_)
+            | SimEvent::Client { .. }
+            | SimEvent::Start { .. }
+            | SimEvent::Fault(_)
+            | SimEvent::Office(_) => {
                 return false;
             }
         }
@@ -500,7 +507,7 @@ impl Live {
         w.watch.peak("reads open", self.reads_open, reads_max);
         for host in &self.shards {
             w.watch.peak("callers of a shard", host.callers, calls_max);
-            w.watch.peak("mailbox of an entity", host.deepest(), 256);
+            w.watch.peak("mailbox of an entity", host.longest_mailbox(), 256);
         }
     }
 

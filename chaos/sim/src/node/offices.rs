@@ -1,7 +1,7 @@
 //! The node side of the office simulation: commands through the gateway, ReadIndex requests, and production's
 //! [`Source`] over the node's store. Results are returned to the world by tag ([`crate::office`]).
 
-use super::{Live, Phase, gateway::From};
+use super::{Phase, Process, gateway::CallSource};
 use crate::{core::Core, port::CommandRequest};
 use okno_cluster::core::event::{Event, ReadId, ReadRequest};
 use okno_domain::entity::Origin;
@@ -9,7 +9,7 @@ use okno_runtime::{office::Source, query::Snapshot};
 use okno_storage::error::StorageError;
 use std::sync::atomic::Ordering;
 
-impl Live {
+impl Process {
     pub fn serves(&self) -> bool {
         self.phase == Phase::Serving
     }
@@ -28,7 +28,7 @@ impl Live {
         let (origin, deadline_ms) = (Origin { principal, workstation }, self.now_ms(w) + timeout_ms);
         self.call(
             w,
-            From::Office(tag),
+            CallSource::Office(tag),
             origin,
             (request_id, hash),
             &target,

@@ -1,25 +1,25 @@
-//! The virtual raft thread. Its turns are production code ([`Turns`],
+//! The virtual raft thread. Its turns are production code ([`TurnRunner`],
 //! [`Mailbox`](okno_cluster::core::mailbox::Mailbox)). Wake-ups, disk latency and the handling of gossip and
 //! hellos are simulated, because links and alarms are.
 
-use super::{DISK_HUNG_US, DISK_SLOW_US, Live, Machine, Phase, TICK_MS, Writing, host::Disk};
+use super::{DISK_HUNG_US, DISK_SLOW_US, Machine, Phase, Process, TICK_MS, Writing, host::Disk};
 use crate::{
     config::Kind,
-    core::{Core, End},
+    core::{Core, ExitKind},
     net::Packet,
-    queue::What,
+    queue::SimEvent,
 };
 use okno_cluster::{
     api::{RoleState, ShardNotice, StampError},
     core::{
         agreement::Finding,
-        change::Known,
-        clock::{self, HEARD_WITHIN_MS, Verdict},
+        change::PeerInfo,
+        clock::{self, ClockCheck, REPORT_TTL_MS},
         event::{Event, Install, Persist, ReadId},
         retention::Retention,
         steps,
         table::{Answers, Table, by_shard},
-        turn::{self, Action, Append, Reply, Shell, Turns},
+        turn::{self, Action, Append, Reply, Shell, TurnRunner},
     },
     settings::level,
     shell::peers::Disagreement,
@@ -39,12 +39,12 @@ use std::{
 use uuid::Uuid;
 
 /// The simulated shell for raft turns, giving them access to the node and the world.
-pub(super) struct Hands<'a> {
-    live: &'a mut Live,
+pub(super) struct RaftShell<'a> {
+    live: &'a mut Process,
     w: &'a mut Core,
 }
 
-impl Shell for Hands<'_> {
+impl Shell for RaftShell<'_> {
     fn now_ms(&self) -> u64 {
         self.live.now_ms(self.w)
     }
@@ -54,23 +54,23 @@ impl Shell for Hands<'_> {
     }
 
     fn stamp(&self, replicated_ms: i64) -> Result<i64, StampError> {
-        clock::stamp(&self.live.verdict(self.w), self.live.wall_ms(self.w), replicated_ms)
+        clock::stamp(&self.live.clock_status(self.w), self.live.wall_ms(self.w), replicated_ms)
     }
 
-    fn look_at_clocks(&mut self) -> Verdict {
-        self.live.verdict(self.w)
+    fn check_clocks(&mut self) -> ClockCheck {
+        self.live.clock_status(self.w)
     }
 
-    fn known(&self) -> Known {
-        let heard = self.live.peers.heard(self.now_ms(), HEARD_WITHIN_MS);
-        Known::new(self.live.reader.level(), heard, &self.live.members)
+    fn peer_info(&self) -> PeerInfo {
+        let heard = self.live.peers.reachable(self.now_ms(), REPORT_TTL_MS);
+        PeerInfo::new(self.live.reader.level(), heard, &self.live.members)
     }
 
-    fn own_level(&self) -> Option<u32> {
-        steps::own_level(&self.live.reader, &self.live.members, self.live.founded_here)
+    fn auto_level(&self) -> Option<u32> {
+        steps::auto_level(&self.live.reader, &self.live.members, self.live.founded_here)
     }
 
-    fn kept(&self) -> (Retention, Vec<u64>) {
+    fn retention(&self) -> (Retention, Vec<u64>) {
         let (kept, within_ms) = self.w.retention;
         (kept, self.live.peers.positions(self.now_ms(), within_ms))
     }
@@ -79,7 +79,7 @@ impl Shell for Hands<'_> {
         work(&mut self.live.identity, &self.live.log)
     }
 
-    /// Performs the append. Its latency has already elapsed ([`Live::append_takes`]).
+    /// Performs the append. Its latency has already elapsed ([`Process::schedule_append`]).
     fn append(&mut self, persist: Persist) -> Result<bool, StorageError> {
         let vote = persist.vote();
         self.stores(|identity, log| steps::persist(identity, log, persist))?;
@@ -95,7 +95,7 @@ impl Shell for Hands<'_> {
         install: Install,
         persist: Persist,
     ) -> Result<Option<Arc<MemberTable>>, SnapshotError> {
-        self.live.installs(self.w, install, persist)
+        self.live.install_snapshot(self.w, install, persist)
     }
 
     fn waiters<T>(&mut self, change: impl FnOnce(&mut Table) -> T) -> T {
@@ -112,14 +112,14 @@ impl Shell for Hands<'_> {
                 }
             }
             Action::Send(messages) => w.send_raft(live.ix, messages),
-            Action::Apply(watermark) => live.raise(w, watermark),
+            Action::Apply(watermark) => live.raise_watermark(w, watermark),
             Action::Role(role) => live.set_role(w, role),
             Action::Reply(reply) => live.reply(w, reply),
             Action::Members(table) => live.set_table(w, table),
             Action::Configured(configured) => live.configured(w, configured),
-            Action::TakeCopy => live.begin_copy(w),
-            Action::SendCopy(message) => live.send_copy(w, message),
-            Action::DropCopy => live.drop_copy(),
+            Action::TakeSnapshot => live.begin_snapshot(w),
+            Action::SendSnapshot(message) => live.send_snapshot(w, message),
+            Action::DropSnapshot => live.drop_snapshot(),
             Action::Quarantine(why) => live.quarantine(w, &why.reason),
             Action::Push(event) => live.push(w, event),
             Action::Count(_) => {}
@@ -127,7 +127,7 @@ impl Shell for Hands<'_> {
     }
 }
 
-impl Live {
+impl Process {
     // Inputs.
 
     /// Puts an event into the raft thread's inbox.
@@ -147,7 +147,7 @@ impl Live {
     pub(super) fn wake_raft(&mut self, w: &mut Core) {
         let after = w.wake_us(self.ix);
         if self.raft.wake.want(w.now + after) {
-            self.at(w, after, What::Raft);
+            self.at(w, after, SimEvent::Raft);
         }
     }
 
@@ -164,7 +164,7 @@ impl Live {
     }
 
     /// Reports the applied index to the raft thread.
-    pub(super) fn tell_applied(&mut self, w: &mut Core, index: u64) {
+    pub(super) fn report_applied(&mut self, w: &mut Core, index: u64) {
         self.raft.mail.applied(index, self.founded);
         if self.role.waits_for_apply() {
             self.wake_raft(w);
@@ -182,22 +182,22 @@ impl Live {
         let tick = std::mem::take(&mut self.raft.tick_due);
         if tick {
             let next = self.clock.span_us(TICK_MS * 1_000);
-            self.at(w, next, What::Tick);
+            self.at(w, next, SimEvent::Tick);
         }
         let (first, now) = (self.log.first_index(), self.now_ms(w));
-        self.play(w, |turns, hands| turns.begin(hands, &mut taken, tick, now));
-        w.watch.figures.cuts += u64::from(self.log.first_index() > first);
+        self.run_turn(w, |turns, shell| turns.begin(shell, &mut taken, tick, now));
+        w.watch.stats.truncations += u64::from(self.log.first_index() > first);
     }
 
     /// Runs a turn up to its next append. An error ends the thread, as in production.
-    fn play(
+    fn run_turn(
         &mut self,
         w: &mut Core,
-        part: impl FnOnce(&mut Turns, &mut Hands<'_>) -> Result<Option<Append>, StorageError>,
+        part: impl FnOnce(&mut TurnRunner, &mut RaftShell<'_>) -> Result<Option<Append>, StorageError>,
     ) {
         let Some(mut turns) = self.turns.take() else { return };
-        let mut hands = Hands { live: self, w };
-        match catch_unwind(AssertUnwindSafe(|| part(&mut turns, &mut hands))) {
+        let mut shell = RaftShell { live: self, w };
+        match catch_unwind(AssertUnwindSafe(|| part(&mut turns, &mut shell))) {
             Ok(Ok(append)) => {
                 self.turns = Some(turns);
                 if let Some(append) = append {
@@ -217,9 +217,9 @@ impl Live {
     }
 
     fn raft_ends(&mut self, w: &mut Core, error: &StorageError) {
-        match turn::ended(error) {
+        match turn::quarantine_for(error) {
             Some(why) => self.quarantine(w, &why.reason),
-            None => self.exit(w, End::Killed, format!("raft thread: {error}"), false),
+            None => self.exit(w, ExitKind::Killed, format!("raft thread: {error}"), false),
         }
         for event in self.raft.mail.close() {
             self.answer_unseen(w, event);
@@ -227,7 +227,7 @@ impl Live {
     }
 
     /// Draws the latency and faults of the current append from the host's disk, and schedules its completion.
-    pub fn append_takes(&mut self, w: &mut Core, disk: &mut Disk) {
+    pub fn schedule_append(&mut self, w: &mut Core, disk: &mut Disk) {
         let Some(writing) = &mut self.raft.append else { return };
         writing.fails = std::mem::take(&mut disk.fail);
         let (low, high) = disk.slow_us.unwrap_or(w.tune.append_us);
@@ -238,14 +238,14 @@ impl Live {
         let number = writing.number;
         let installs = writing.append.persist.install.is_some();
         let armed = disk.armed.is_some_and(|kind| kind != Kind::CutCopy);
-        if let Some(how) = disk.cut.take().or((installs && armed).then_some(End::PowerLost)) {
+        if let Some(how) = disk.cut.take().or((installs && armed).then_some(ExitKind::PowerLost)) {
             let after = w.rng.disk.gen_range(0..takes.max(1));
-            self.at(w, after, What::Cut(how));
+            self.at(w, after, SimEvent::Cut(how));
         }
         if takes > DISK_HUNG_US {
-            self.at(w, DISK_HUNG_US, What::Watchdog { append: number });
+            self.at(w, DISK_HUNG_US, SimEvent::Watchdog { append: number });
         }
-        self.at(w, takes, What::Disk);
+        self.at(w, takes, SimEvent::Disk);
     }
 
     /// Completes the current append and continues the turn.
@@ -253,10 +253,10 @@ impl Live {
         let Some(writing) = self.raft.append.take() else { return };
         if writing.fails {
             self.raft.append = Some(writing);
-            return self.exit(w, End::FsyncFailed, "fsync failed".into(), true);
+            return self.exit(w, ExitKind::FsyncFailed, "fsync failed".into(), true);
         }
-        self.play(w, |turns, hands| turns.go_on(hands, writing.append));
-        let waits = self.raft.tick_due || self.raft.mail.waits(self.role.waits_for_apply());
+        self.run_turn(w, |turns, shell| turns.resume(shell, writing.append));
+        let waits = self.raft.tick_due || self.raft.mail.has_input(self.role.waits_for_apply());
         if self.raft.append.is_none() && waits {
             self.wake_raft(w);
         }
@@ -267,16 +267,16 @@ impl Live {
             w.watch.leads(self.ix, role.term);
         }
         w.trace.mix(role.term << 8 | role.leading_term().is_some() as u64);
-        if w.trace.on() {
+        if w.trace.is_enabled() {
             let line = format!("n{} {:?} in term {}", self.ix + 1, role.role, role.term);
-            w.trace.say(w.now, format_args!("{line}"));
+            w.trace.log(w.now, format_args!("{line}"));
         }
         self.role = role;
         for shard in 0..self.shards.len() {
             self.wake_shard(w, shard);
         }
-        self.tell_role(w);
-        self.calls_look_again(w);
+        self.notify_role(w);
+        self.retry_on_role_change(w);
     }
 
     // Outputs.
@@ -312,21 +312,21 @@ impl Live {
             // Nobody waits for the result of a leadership transfer in the simulator.
             Reply::Transfer(..) => {}
             Reply::Change(_, result) => {
-                self.raft.changes_asked -= 1;
+                self.raft.changes_requested -= 1;
                 if let Err(why) = result
-                    && w.trace.on()
+                    && w.trace.is_enabled()
                 {
                     w.trace
-                        .say(w.now, format_args!("n{} is asked for a change of members: {why}", self.ix + 1));
+                        .log(w.now, format_args!("n{} is asked for a change of members: {why}", self.ix + 1));
                 }
             }
-            Reply::Discard(copy) => self.discard_copy(w, copy),
+            Reply::Discard(copy) => self.discard_snapshot(w, copy),
         }
     }
 
     /// Answers a request that the raft thread will never process.
     fn answer_unseen(&mut self, w: &mut Core, event: Event) {
-        if let Some(reply) = turn::unseen(event) {
+        if let Some(reply) = turn::reply_closed(event) {
             self.reply(w, reply);
         }
     }
@@ -335,7 +335,7 @@ impl Live {
 
     pub(super) fn gossip(&mut self, w: &mut Core) {
         if w.watch.services.is_some() {
-            self.keep(w);
+            self.run_lease_tasks(w);
         }
         let (chains, digest) = self.peers.own_points();
         let gossip = Gossip {
@@ -348,53 +348,53 @@ impl Live {
             alarms: Default::default(),
         };
         for node in self.members.dial().into_keys() {
-            let to = Self::place(node);
+            let to = Self::index_of(node);
             // There is no connection until the peer has sent its hello, so keep retrying.
             if self.phase == Phase::Pinning || !self.greeted.contains_key(&to) {
-                self.say_hello(w, to, None);
+                self.send_hello(w, to, None);
             }
             let (gossip, taken) = (Box::new(gossip.clone()), self.greeted.get(&to).copied());
-            w.send_news(self.ix, to, Packet::Gossip { gossip, taken });
+            w.send_lossy(self.ix, to, Packet::Gossip { gossip, taken });
         }
         if self.phase != Phase::Quarantined {
             let next = self.clock.span_us(super::GOSSIP_MS * 1_000);
-            self.at(w, next, What::Gossip);
+            self.at(w, next, SimEvent::Gossip);
         }
     }
 
     /// Handles a member's report that it has pinned another incarnation of this node.
     pub fn disowned(&mut self, w: &mut Core, by: u64) {
-        if self.members.disowned_by(by) {
+        if self.members.rejected_by(by) {
             self.quarantine(w, "the other members have pinned another incarnation of this node");
         }
     }
 
-    fn say_hello(&self, w: &mut Core, to: usize, answers: Option<Uuid>) {
+    fn send_hello(&self, w: &mut Core, to: usize, answers: Option<Uuid>) {
         let hello = Box::new(self.members.hello(to as u64 + 1));
-        w.send_news(self.ix, to, Packet::Hello { hello, answers });
+        w.send_lossy(self.ix, to, Packet::Hello { hello, answers });
     }
 
     /// Handles gossip from a peer. `taken` is the incarnation of this node whose hello the peer has accepted.
-    pub fn hear(&mut self, w: &mut Core, from: u64, gossip: &Gossip, taken: Option<Uuid>) {
+    pub fn on_gossip(&mut self, w: &mut Core, from: u64, gossip: &Gossip, taken: Option<Uuid>) {
         if self.members.table().is_removed(from) {
-            return w.send_news(self.ix, Self::place(from), Packet::Removed);
+            return w.send_lossy(self.ix, Self::index_of(from), Packet::Removed);
         }
         if self.members.barred().contains(&from) {
-            self.greeted.remove(&Self::place(from));
-            return w.send_news(self.ix, Self::place(from), Packet::Disowned);
+            self.greeted.remove(&Self::index_of(from));
+            return w.send_lossy(self.ix, Self::index_of(from), Packet::Disowned);
         }
         if taken == Some(self.members.hello(from).incarnation)
-            && let Some(speaker) = self.greeted.get(&Self::place(from))
+            && let Some(speaker) = self.greeted.get(&Self::index_of(from))
         {
-            self.members.taken(from, *speaker);
-            self.look_at_pins(w);
+            self.members.on_accepted(from, *speaker);
+            self.check_pins(w);
         }
         let now = self.now_ms(w);
-        let found = self.peers.hear(from, gossip, now);
-        self.judge(w, found);
+        let found = self.peers.on_gossip(from, gossip, now);
+        self.handle_disagreements(w, found);
     }
 
-    pub(super) fn judge(&mut self, w: &mut Core, found: Vec<Disagreement>) {
+    pub(super) fn handle_disagreements(&mut self, w: &mut Core, found: Vec<Disagreement>) {
         for Disagreement { what, finding } in found {
             match finding {
                 Finding::OwnMinority { index } => {
@@ -419,17 +419,17 @@ impl Live {
         if !self.is_open() {
             return;
         }
-        let from = Self::place(hello.node);
+        let from = Self::index_of(hello.node);
         let level = self.reader.level();
         let own = self.members.hello(hello.node).incarnation;
         let taken = match answers {
-            None => self.members.greet(hello, level),
-            Some(asked) if asked == own => self.members.answered(hello, level),
+            None => self.members.on_hello(hello, level),
+            Some(asked) if asked == own => self.members.on_hello_reply(hello, level),
             Some(_) => return,
         };
         match taken {
             Ok(news) => {
-                if w.of[from] != w.of[self.ix] {
+                if w.cluster_of[from] != w.cluster_of[self.ix] {
                     w.watch_foreign(self.ix, from);
                 }
                 let named = self.members.table().get(hello.node).and_then(|m| m.incarnation);
@@ -442,15 +442,17 @@ impl Live {
                     self.wake_raft(w);
                 }
                 if answers.is_none() {
-                    self.say_hello(w, from, Some(hello.incarnation));
+                    self.send_hello(w, from, Some(hello.incarnation));
                 }
-                self.look_at_pins(w);
+                self.check_pins(w);
             }
             Err(Refusal::Incarnation(node)) => {
-                w.send_news(self.ix, Self::place(node), Packet::Disowned);
+                w.send_lossy(self.ix, Self::index_of(node), Packet::Disowned);
             }
-            Err(Refusal::Removed(node)) => w.send_news(self.ix, Self::place(node), Packet::Removed),
-            Err(Refusal::Cluster(_)) if w.of[from] != w.of[self.ix] => w.watch.figures.foreign += 1,
+            Err(Refusal::Removed(node)) => w.send_lossy(self.ix, Self::index_of(node), Packet::Removed),
+            Err(Refusal::Cluster(_)) if w.cluster_of[from] != w.cluster_of[self.ix] => {
+                w.watch.stats.foreign += 1
+            }
             // The joining node will be accepted once this node's feature level allows membership changes.
             Err(Refusal::UnknownNode(_)) if from >= w.tune.nodes && self.reader.level() < level::BASE => {}
             Err(refusal) => w.watch_refused_hello(self.ix, &refusal.to_string()),
@@ -458,12 +460,12 @@ impl Live {
     }
 
     /// Handles a member's report that this node was removed.
-    pub fn told_removed(&mut self, w: &mut Core) {
+    pub fn on_removed(&mut self, w: &mut Core) {
         self.leave(w);
     }
 
     /// Has the raft thread persist the pins once they are complete.
-    pub(super) fn look_at_pins(&mut self, w: &mut Core) {
+    pub(super) fn check_pins(&mut self, w: &mut Core) {
         if !self.members.pinned()
             && let Some(pins) = self.members.pins()
         {
@@ -481,8 +483,8 @@ impl Live {
 impl Machine {
     /// Schedules the completion of an append that began during the last event.
     pub fn begin_appends(&mut self, w: &mut Core) {
-        if let Some(live) = &mut self.live {
-            live.append_takes(w, &mut self.disk);
+        if let Some(live) = &mut self.process {
+            live.schedule_append(w, &mut self.disk);
         }
     }
 }

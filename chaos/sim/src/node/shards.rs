@@ -2,15 +2,15 @@
 //! are production code. Mailboxes, caller slots and decision latency are simulated, because production uses
 //! actix and threads for them.
 
-use super::{Live, Map, Stamped};
+use super::{Map, Process, Stamped};
 use crate::{
-    core::{CLOCK_GOOD_MS, Core, DRIFT_MAX_PPM, End},
-    queue::{Wakeup, What},
+    core::{CLOCK_GOOD_MS, Core, DRIFT_MAX_PPM, ExitKind},
+    queue::{SimEvent, Wakeup},
 };
 use okno_cluster::{
     api::{Proposal, ProposeError, ReadError, ShardNotice, StampError},
     core::{
-        clock::{self, HEARD_WITHIN_MS, TOLERANCE_MS, Verdict},
+        clock::{self, ClockCheck, REPORT_TTL_MS, TOLERANCE_MS},
         event::{Event, ReadId, ReadRequest},
     },
 };
@@ -56,7 +56,7 @@ pub enum Handle {
 
 impl Handle {
     /// Returns true if the caller occupies one of the shard's bounded caller slots.
-    const fn has_place(&self) -> bool {
+    const fn holds_slot(&self) -> bool {
         matches!(self, Self::Call { .. } | Self::Received(_))
     }
 }
@@ -80,13 +80,13 @@ impl Panics {
 }
 
 /// A cell wrapper that injects panics. It returns what the production cell returns after catching one.
-struct Fragile {
+struct PanickingCell {
     inner: Box<dyn AnyCell>,
     panics: Arc<Panics>,
     failed: bool,
 }
 
-impl AnyCell for Fragile {
+impl AnyCell for PanickingCell {
     fn handle(&mut self, input: &CellInput, env: &CellEnv) -> CellOutput {
         self.failed = self.failed || Panics::take(&self.panics.cells);
         if self.failed {
@@ -108,7 +108,7 @@ struct EntityActor {
 }
 
 /// One shard with its inbox and its entities' actors.
-pub struct Host {
+pub struct ShardHost {
     id: u16,
     shards: u16,
     core: Option<Shard<Handle>>,
@@ -119,7 +119,7 @@ pub struct Host {
     term: Option<u64>,
 }
 
-impl Host {
+impl ShardHost {
     pub fn new(id: u16, settings: ShardSettings, shards: u16) -> Self {
         Self {
             id,
@@ -134,7 +134,7 @@ impl Host {
     }
 
     /// Returns the length of the longest entity mailbox.
-    pub fn deepest(&self) -> usize {
+    pub fn longest_mailbox(&self) -> usize {
         self.actors.values().map(|actor| actor.mailbox.len()).max().unwrap_or(0)
     }
 
@@ -143,13 +143,13 @@ impl Host {
     }
 }
 
-/// The maximum error of extrapolating a peer's clock reading over [`HEARD_WITHIN_MS`], on a host whose own
+/// The maximum error of extrapolating a peer's clock reading over [`REPORT_TTL_MS`], on a host whose own
 /// clock has the maximum drift.
-const RUNS_ON_MS: i64 = HEARD_WITHIN_MS as i64 * DRIFT_MAX_PPM / (1_000_000 + DRIFT_MAX_PPM);
+const EXTRAPOLATION_ERROR_MS: i64 = REPORT_TTL_MS as i64 * DRIFT_MAX_PPM / (1_000_000 + DRIFT_MAX_PPM);
 
 struct Env<'a> {
     reader: &'a StateReader,
-    verdict: Verdict,
+    clock_status: ClockCheck,
     wall_ms: i64,
     stamped: Stamped,
 }
@@ -164,26 +164,26 @@ impl ShardEnv for Env<'_> {
     }
 
     fn stamp(&self) -> Result<i64, StampError> {
-        let stamp = clock::stamp(&self.verdict, self.wall_ms, self.reader.applied().1)?;
+        let stamp = clock::stamp(&self.clock_status, self.wall_ms, self.reader.applied().1)?;
         self.stamped.0.set(Some(stamp));
         Ok(stamp)
     }
 }
 
 /// The simulated shell for a shard turn. It holds the shard's state machine for the duration of the turn.
-struct Hands<'a> {
-    live: &'a mut Live,
+struct ShardShell<'a> {
+    live: &'a mut Process,
     w: &'a mut Core,
     shard: usize,
     core: Shard<Handle>,
 }
 
-impl shard::Host<Handle> for Hands<'_> {
+impl shard::Host<Handle> for ShardShell<'_> {
     fn core(&mut self) -> &mut Shard<Handle> {
         &mut self.core
     }
 
-    fn carry_out(
+    fn execute(
         &mut self,
         effect: Effect<Handle>,
         now: u64,
@@ -208,7 +208,7 @@ impl shard::Host<Handle> for Hands<'_> {
                 }
             }
             Effect::Answer(handle, answer) => {
-                if handle.has_place() {
+                if handle.holds_slot() {
                     live.shards[shard].callers -= 1;
                 }
                 live.answered(w, handle, answer);
@@ -233,20 +233,20 @@ impl shard::Host<Handle> for Hands<'_> {
             },
             Effect::CloseLane(lane) => live.push(w, Event::CloseLane(lane)),
             Effect::Delivered(key, answer) => {
-                live.tell_courier(w, okno_runtime::courier::Event::Delivered(key, answer));
+                live.notify_courier(w, okno_runtime::courier::Event::Delivered(key, answer));
             }
-            Effect::Fired(key, answer) => live.tell_scanner(w, timers::Event::Fired(key, answer)),
-            Effect::WorldMoved(index) => live.worlds.require(index),
+            Effect::Fired(key, answer) => live.notify_scanner(w, timers::Event::Fired(key, answer)),
+            Effect::WorldChanged(index) => live.worlds.require(index),
             Effect::Quarantine { entity, reason } => {
-                live.own(w, SystemOp::Quarantine { entity, reason }, Handle::Nobody);
+                live.submit_system_op(w, SystemOp::Quarantine { entity, reason }, Handle::Nobody);
             }
-            Effect::Fatal(okno_runtime::End::Rot(reason)) => live.quarantine(w, &reason),
-            Effect::Fatal(end) => live.exit(w, End::Killed, end.to_string(), false),
+            Effect::Fatal(okno_runtime::FatalError::Corruption(reason)) => live.quarantine(w, &reason),
+            Effect::Fatal(end) => live.exit(w, ExitKind::Killed, end.to_string(), false),
         }
     }
 }
 
-impl Live {
+impl Process {
     pub(super) fn shard_for(&self, key: &EntityKey) -> usize {
         self.shards.iter().position(|host| host.owns(key)).unwrap_or(0)
     }
@@ -260,7 +260,7 @@ impl Live {
     pub(super) fn wake_shard(&mut self, w: &mut Core, shard: usize) {
         let after = w.wake_us(self.ix);
         if self.shards[shard].wake.want(w.now + after) {
-            self.at(w, after, What::Shard(shard as u16));
+            self.at(w, after, SimEvent::Shard(shard as u16));
         }
     }
 
@@ -271,16 +271,16 @@ impl Live {
         let reader = self.reader.clone();
         let env = Env {
             reader: &reader,
-            verdict: self.verdict(w),
+            clock_status: self.clock_status(w),
             wall_ms: self.wall_ms(w),
             stamped: Stamped::default(),
         };
         let (now, role) = (self.now_ms(w), self.role);
-        let mut hands = Hands { live: self, w, shard, core };
-        shard::turn(&mut hands, role, inputs, now, &env);
-        let core = hands.core;
+        let mut shell = ShardShell { live: self, w, shard, core };
+        shard::turn(&mut shell, role, inputs, now, &env);
+        let core = shell.core;
         if let Some(stamp) = env.stamped.0.get() {
-            self.judge_stamp(w, env.verdict, stamp);
+            self.check_stamp(w, env.clock_status, stamp);
         }
         let next = core.next_wake(now);
         self.shards[shard].term = core.term();
@@ -288,17 +288,17 @@ impl Live {
         if let Some(at) = next {
             let after = self.after_us(w, at);
             if self.shards[shard].wake.want(w.now + after) {
-                self.at(w, after, What::Shard(shard as u16));
+                self.at(w, after, SimEvent::Shard(shard as u16));
             }
         }
     }
 
     /// Checks that a timestamp is not ahead of true time, provided that a majority of the clocks heard is
     /// correct. Older readings are extrapolated with this node's own clock, so its drift is allowed for.
-    pub(super) fn judge_stamp(&self, w: &mut Core, verdict: Verdict, stamp: i64) {
+    pub(super) fn check_stamp(&self, w: &mut Core, clock_status: ClockCheck, stamp: i64) {
         let bad = w.bad_clocks();
-        if verdict.clocks >= clock::CLOCKS_MIN && bad <= (verdict.clocks - 1) / 2 {
-            let ran_on_ms = if w.is_bad_clock(self.ix) { RUNS_ON_MS } else { 0 };
+        if clock_status.clocks >= clock::CLOCKS_MIN && bad <= (clock_status.clocks - 1) / 2 {
+            let ran_on_ms = if w.is_bad_clock(self.ix) { EXTRAPOLATION_ERROR_MS } else { 0 };
             let bound_ms = w.true_ms() + TOLERANCE_MS + CLOCK_GOOD_MS + ran_on_ms;
             w.watch.stamped(self.ix, stamp, bound_ms);
         }
@@ -341,7 +341,7 @@ impl Live {
             Ok(Loaded::Cell(cell)) => {
                 let domain = !entity.is_system();
                 let cell: Box<dyn AnyCell> = if domain {
-                    Box::new(Fragile { inner: cell, panics: Arc::clone(&self.panics), failed: false })
+                    Box::new(PanickingCell { inner: cell, panics: Arc::clone(&self.panics), failed: false })
                 } else {
                     cell
                 };
@@ -357,7 +357,7 @@ impl Live {
                 LoadedAs::Unusable(reason)
             }
             Err(error) => {
-                self.exit(w, End::Killed, format!("loading {entity}: {error}"), false);
+                self.exit(w, ExitKind::Killed, format!("loading {entity}: {error}"), false);
                 LoadedAs::Unusable(error.to_string())
             }
         }
@@ -366,7 +366,7 @@ impl Live {
     fn schedule_decision(&mut self, w: &mut Core, shard: usize, activation: u64) {
         let (low, high) = w.tune.decide_us;
         let after = w.rng.threads.gen_range(low..=high) + w.wake_us(self.ix);
-        self.at(w, after, What::Decide { shard: shard as u16, activation });
+        self.at(w, after, SimEvent::Decide { shard: shard as u16, activation });
     }
 
     /// Lets an entity's actor process the next message in its mailbox.
@@ -398,16 +398,16 @@ impl Live {
             Handle::Call { call, round } => self.call_answered(w, call, round, answer),
             Handle::Received(id) => self.received_answered(w, id, &answer),
             Handle::Bury(key) => {
-                self.tell_courier(w, okno_runtime::courier::Event::Buried(key, answer));
+                self.notify_courier(w, okno_runtime::courier::Event::DeadLettered(key, answer));
             }
-            Handle::Time => self.tell_scanner(w, timers::Event::TimeDone),
+            Handle::Time => self.notify_scanner(w, timers::Event::TimeDone),
             Handle::Purge => {
                 let done = matches!(answer, Answer::Done { .. });
-                self.tell_scanner(w, timers::Event::PurgeDone(done));
+                self.notify_scanner(w, timers::Event::PurgeDone(done));
             }
             Handle::Marker => {
                 let done = matches!(answer, Answer::Done { .. });
-                self.tell_scanner(w, timers::Event::MarkerDone(done));
+                self.notify_scanner(w, timers::Event::MarkerDone(done));
             }
             Handle::Nobody => {}
         }

@@ -8,8 +8,8 @@
 //!
 //! Invariant: a stream that ends returns its unacknowledged deliveries, or all of them after a goodbye.
 
-use super::{Live, Map};
-use crate::{core::Core, net::Packet, port::Up};
+use super::{Map, Process};
+use crate::{core::Core, net::Packet, port::StreamMessage};
 use okno_cluster::api::Role;
 use okno_domain::{
     channel::{Channel, Exchanged, MessageState, Reply, Token},
@@ -18,16 +18,16 @@ use okno_domain::{
 };
 use okno_runtime::{
     call::CallResult,
-    channels::{Ask, Delivered, LeaderAnswer},
+    channels::{DeliveryRef, LeaderRequest, LeaderResponse},
     load::load_state,
 };
 use std::collections::BTreeMap;
 
 /// The silence after which a connector counts as lost: three heartbeats. Production's heartbeats are less
 /// frequent.
-const PATIENCE_MS: u64 = 900;
+const SILENCE_MAX_MS: u64 = 900;
 /// How long a query to the leader is retried.
-const ASK_WITHIN_MS: u64 = 5_000;
+const QUERY_WITHIN_MS: u64 = 5_000;
 
 struct Stream {
     channel: &'static str,
@@ -39,8 +39,8 @@ struct Stream {
 }
 
 /// A query that no leader has answered yet.
-struct Asked {
-    ask: Ask,
+struct PendingQuery {
+    query: LeaderRequest,
     until_ms: u64,
     /// The client whose stream the query concerns.
     client: usize,
@@ -50,17 +50,17 @@ struct Asked {
 pub(super) struct Streams {
     /// The open streams by client.
     open: Map<usize, Stream>,
-    asked: Map<u64, Asked>,
+    pending: Map<u64, PendingQuery>,
 }
 
-impl Live {
+impl Process {
     /// Handles a connector's message on its stream, opening the stream if necessary.
     pub(super) fn on_stream(
         &mut self,
         w: &mut Core,
         client: usize,
         (channel, connector): (&'static str, &'static str),
-        up: Up,
+        up: StreamMessage,
     ) {
         let heard_ms = self.now_ms(w);
         let stream = self.streams.open.entry(client).or_insert_with(|| Stream {
@@ -71,12 +71,12 @@ impl Live {
         });
         stream.heard_ms = heard_ms;
         match up {
-            Up::Heartbeat => {}
-            Up::Acknowledgement(deliveries) => {
+            StreamMessage::Heartbeat => {}
+            StreamMessage::Acknowledgement(deliveries) => {
                 let (channel, connector) = (channel.to_owned(), connector.to_owned());
-                self.ask_leader(w, client, Ask::Acknowledge { channel, connector, deliveries });
+                self.query_leader(w, client, LeaderRequest::Acknowledge { channel, connector, deliveries });
             }
-            Up::End { goodbye } => self.end_stream(w, client, goodbye),
+            StreamMessage::End { goodbye } => self.end_stream(w, client, goodbye),
         }
     }
 
@@ -100,9 +100,9 @@ impl Live {
     }
 
     /// Runs with every gossip round: ends silent streams, prunes the others, and retries unanswered queries.
-    pub(super) fn tend_streams(&mut self, w: &mut Core) {
+    pub(super) fn maintain_streams(&mut self, w: &mut Core) {
         let now = self.now_ms(w);
-        let silent = |stream: &Stream| now.saturating_sub(stream.heard_ms) > PATIENCE_MS;
+        let silent = |stream: &Stream| now.saturating_sub(stream.heard_ms) > SILENCE_MAX_MS;
         let ends: Vec<usize> = self
             .streams
             .open
@@ -113,17 +113,17 @@ impl Live {
         for client in ends {
             self.end_stream(w, client, false);
         }
-        self.look_over(w);
-        self.streams.asked.retain(|_, asked| now < asked.until_ms);
-        let again: Vec<u64> = self.streams.asked.keys().copied().collect();
+        self.prune_deliveries(w);
+        self.streams.pending.retain(|_, pending| now < pending.until_ms);
+        let again: Vec<u64> = self.streams.pending.keys().copied().collect();
         for id in again {
-            self.ask_once(w, id);
+            self.send_query(w, id);
         }
     }
 
     /// Drops deliveries from the streams once the channel no longer shows them as dispatched with the same
     /// token.
-    fn look_over(&mut self, w: &mut Core) {
+    fn prune_deliveries(&mut self, w: &mut Core) {
         let mut streams = std::mem::take(&mut self.streams.open);
         for stream in streams.values_mut().filter(|stream| !stream.held.is_empty()) {
             match load_state::<Channel>(&self.reader.view(), &crate::clients::places::channel(stream.channel))
@@ -151,7 +151,7 @@ impl Live {
             return;
         };
         let left = held.into_iter().filter(|(_, (_, acknowledged))| goodbye || !acknowledged);
-        let deliveries: Vec<Delivered> = left.map(|(id, (token, _))| Delivered { id, token }).collect();
+        let deliveries: Vec<DeliveryRef> = left.map(|(id, (token, _))| DeliveryRef { id, token }).collect();
         if deliveries.is_empty() {
             return;
         }
@@ -159,47 +159,49 @@ impl Live {
             services.given_back(&deliveries, goodbye);
         }
         let (channel, connector) = (channel.to_owned(), connector.to_owned());
-        self.ask_leader(w, client, Ask::Lost { channel, connector, deliveries, gone: goodbye });
+        self.query_leader(w, client, LeaderRequest::Lost { channel, connector, deliveries, gone: goodbye });
     }
 
-    fn ask_leader(&mut self, w: &mut Core, client: usize, ask: Ask) {
-        let (id, until_ms) = (w.next_id(), self.now_ms(w) + ASK_WITHIN_MS);
-        self.streams.asked.insert(id, Asked { ask, until_ms, client });
-        self.ask_once(w, id);
+    fn query_leader(&mut self, w: &mut Core, client: usize, query: LeaderRequest) {
+        let (id, until_ms) = (w.next_id(), self.now_ms(w) + QUERY_WITHIN_MS);
+        self.streams.pending.insert(id, PendingQuery { query, until_ms, client });
+        self.send_query(w, id);
     }
 
-    fn ask_once(&mut self, w: &mut Core, id: u64) {
-        let Some(ask) = self.streams.asked.get(&id).map(|asked| asked.ask.clone()) else { return };
+    fn send_query(&mut self, w: &mut Core, id: u64) {
+        let Some(query) = self.streams.pending.get(&id).map(|pending| pending.query.clone()) else { return };
         match self.role.role {
             Role::Leader { .. } => {
-                let told = self.answer_of_deliveries(w, &ask);
-                self.told_of_deliveries(id, told);
+                let response = self.answer_deliveries(w, &query);
+                self.on_deliveries_response(id, response);
             }
             Role::Follower { leader: Some(leader) } => {
-                w.send_news(self.ix, Self::place(leader), Packet::Deliveries { id, ask });
+                w.send_lossy(self.ix, Self::index_of(leader), Packet::Deliveries { id, query });
             }
             Role::Follower { leader: None } | Role::Candidate => {}
         }
     }
 
     /// Answers a query from another node that believes this one to be the leader.
-    pub fn asked_of_deliveries(&mut self, w: &mut Core, from: usize, id: u64, ask: &Ask) {
-        let told = self.answer_of_deliveries(w, ask);
-        w.send_news(self.ix, from, Packet::DeliveriesTold { id, told });
+    pub fn on_deliveries_query(&mut self, w: &mut Core, from: usize, id: u64, query: &LeaderRequest) {
+        let response = self.answer_deliveries(w, query);
+        w.send_lossy(self.ix, from, Packet::DeliveriesResponse { id, response });
     }
 
     /// Handles the leader's response to a query.
-    pub fn told_of_deliveries(&mut self, id: u64, told: LeaderAnswer) {
+    pub fn on_deliveries_response(&mut self, id: u64, response: LeaderResponse) {
         // That node no longer leads. The query is retried until its deadline.
-        if told == LeaderAnswer::NotLeading {
+        if response == LeaderResponse::NotLeading {
             return;
         }
-        let Some(Asked { ask, client, .. }) = self.streams.asked.remove(&id) else { return };
-        let (Ask::Acknowledge { deliveries, .. }, LeaderAnswer::Acknowledged(reasons)) = (ask, told) else {
+        let Some(PendingQuery { query, client, .. }) = self.streams.pending.remove(&id) else { return };
+        let (LeaderRequest::Acknowledge { deliveries, .. }, LeaderResponse::Acknowledged(reasons)) =
+            (query, response)
+        else {
             return;
         };
         let Some(stream) = self.streams.open.get_mut(&client) else { return };
-        for (Delivered { id, token }, reason) in deliveries.into_iter().zip(reasons) {
+        for (DeliveryRef { id, token }, reason) in deliveries.into_iter().zip(reasons) {
             let held = stream.held.get_mut(&id).filter(|(own, _)| *own == token);
             match (held, reason.as_str()) {
                 (Some((_, acknowledged)), "") => *acknowledged = true,

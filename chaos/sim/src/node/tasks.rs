@@ -2,8 +2,8 @@
 //! decisions. Wake-ups and delivery to shards are simulated, because production uses tokio tasks and queues
 //! for them.
 
-use super::{Live, shards::Handle};
-use crate::{core::Core, queue::What};
+use super::{Process, shards::Handle};
+use crate::{core::Core, queue::SimEvent};
 use okno_cluster::core::clock;
 use okno_runtime::{
     courier,
@@ -42,36 +42,36 @@ impl TimerReads for Timers<'_> {
         self.stamp_ms
     }
 
-    fn marked_ms(&self) -> Result<Option<i64>, StorageError> {
-        sys::marked_ms(&self.reader.view())
+    fn last_marker_ms(&self) -> Result<Option<i64>, StorageError> {
+        sys::last_marker_ms(&self.reader.view())
     }
 }
 
-impl Live {
+impl Process {
     /// Notifies the courier and the timer scanner of a leadership change. They have their own channel, so
     /// they may learn of it later than other components.
-    pub(super) fn tell_role(&mut self, w: &mut Core) {
+    pub(super) fn notify_role(&mut self, w: &mut Core) {
         let term = self.role.leading_term();
-        if self.told_term != Some(term) {
-            self.told_term = Some(term);
-            self.tell_courier(w, courier::Event::Role(term));
-            self.tell_scanner(w, timers::Event::Role(term));
+        if self.notified_term != Some(term) {
+            self.notified_term = Some(term);
+            self.notify_courier(w, courier::Event::Role(term));
+            self.notify_scanner(w, timers::Event::Role(term));
         }
     }
 
-    pub(super) fn tell_courier(&mut self, w: &mut Core, event: courier::Event) {
+    pub(super) fn notify_courier(&mut self, w: &mut Core, event: courier::Event) {
         self.courier.inbox.push_back(event);
         let after = w.wake_us(self.ix);
         if self.courier.wake.want(w.now + after) {
-            self.at(w, after, What::Courier);
+            self.at(w, after, SimEvent::Courier);
         }
     }
 
-    pub(super) fn tell_scanner(&mut self, w: &mut Core, event: timers::Event) {
+    pub(super) fn notify_scanner(&mut self, w: &mut Core, event: timers::Event) {
         self.scanner.inbox.push_back(event);
         let after = w.wake_us(self.ix);
         if self.scanner.wake.want(w.now + after) {
-            self.at(w, after, What::Scanner);
+            self.at(w, after, SimEvent::Scanner);
         }
     }
 
@@ -89,7 +89,7 @@ impl Live {
             }
         }
         if let Some(error) = failed {
-            return self.exit(w, crate::core::End::Killed, format!("courier: {error}"), false);
+            return self.exit(w, crate::core::ExitKind::Killed, format!("courier: {error}"), false);
         }
         for effect in fx {
             match effect {
@@ -97,16 +97,16 @@ impl Live {
                     let shard = self.shard_for(&message.key.target);
                     self.input(w, shard, Input::Message(message));
                 }
-                courier::Effect::Bury { key, reason } => {
+                courier::Effect::DeadLetter { key, reason } => {
                     let op = SystemOp::BuryMessage { message: key.clone(), reason };
-                    self.own(w, op, Handle::Bury(key));
+                    self.submit_system_op(w, op, Handle::Bury(key));
                 }
             }
         }
         if let Some(at) = self.courier.core.next_wake(now) {
             let after = self.after_us(w, at);
             if self.courier.wake.want(w.now + after) {
-                self.at(w, after, What::Courier);
+                self.at(w, after, SimEvent::Courier);
             }
         }
     }
@@ -114,7 +114,7 @@ impl Live {
     pub(super) fn scanner_turn(&mut self, w: &mut Core) {
         let now = self.now_ms(w);
         let wall_ms = self.wall_ms(w);
-        let stamp_ms = clock::stamp(&self.verdict(w), wall_ms, self.reader.applied().1).ok();
+        let stamp_ms = clock::stamp(&self.clock_status(w), wall_ms, self.reader.applied().1).ok();
         let reads = Timers { reader: &self.reader, stamp_ms };
         let mut fx = Vec::new();
         let mut failed = None;
@@ -128,7 +128,7 @@ impl Live {
             }
         }
         if let Some(error) = failed {
-            return self.exit(w, crate::core::End::Killed, format!("timer scanner: {error}"), false);
+            return self.exit(w, crate::core::ExitKind::Killed, format!("timer scanner: {error}"), false);
         }
         for effect in fx {
             match effect {
@@ -136,24 +136,24 @@ impl Live {
                     let shard = self.shard_for(&key.entity);
                     self.input(w, shard, Input::Timer(key));
                 }
-                timers::Effect::Time => self.own(w, SystemOp::Time, Handle::Time),
+                timers::Effect::Time => self.submit_system_op(w, SystemOp::Time, Handle::Time),
                 timers::Effect::Purge { before_ms } => {
-                    self.own(w, SystemOp::PurgeRequests { before_ms }, Handle::Purge);
+                    self.submit_system_op(w, SystemOp::PurgeRequests { before_ms }, Handle::Purge);
                 }
-                timers::Effect::Marker => self.own(w, SystemOp::Marker, Handle::Marker),
+                timers::Effect::Marker => self.submit_system_op(w, SystemOp::Marker, Handle::Marker),
             }
         }
         if let Some(at) = self.scanner.core.next_wake(now) {
             let after = self.after_us(w, at);
             if self.scanner.wake.want(w.now + after) {
-                self.at(w, after, What::Scanner);
+                self.at(w, after, SimEvent::Scanner);
             }
         }
     }
 
     /// Submits a system operation with the node as its principal.
-    pub fn own(&mut self, w: &mut Core, op: SystemOp, handle: Handle) {
-        let work = SystemWork::own(op, self.env.node.clone(), self.now_ms(w));
+    pub fn submit_system_op(&mut self, w: &mut Core, op: SystemOp, handle: Handle) {
+        let work = SystemWork::internal(op, self.env.node.clone(), self.now_ms(w));
         let shard = self.shard_for(&work.entity);
         self.input(w, shard, Input::Call { work: Arc::new(Work::System(work)), attempt: 1, handle });
     }

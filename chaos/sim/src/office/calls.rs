@@ -3,11 +3,11 @@
 //! retried locally. The caller retries with the same request id until it knows the outcome.
 
 use super::{
-    Happening, Offices, check,
+    OfficeEvent, OfficeSim, check,
     link::{COMMAND_WITHIN_MS, Down, Up},
 };
 use crate::{port::CommandRequest, world::World};
-use okno_checks::office::Leaves;
+use okno_checks::office::Trace;
 use okno_domain::time::DAY_MS;
 use okno_runtime::{
     call::{Call, CallResult},
@@ -19,7 +19,7 @@ use std::time::Instant;
 /// The pause between two attempts, in microseconds.
 const PAUSE_US: u64 = 100_000;
 /// The age at which a caller gives up on a request.
-const PATIENCE_MS: i64 = DAY_MS;
+const GIVE_UP_MS: i64 = DAY_MS;
 
 #[derive(Debug)]
 enum Stage {
@@ -34,7 +34,7 @@ enum Stage {
 #[derive(Debug)]
 pub struct Pending {
     pub request: CommandRequest,
-    pub leaves: Leaves,
+    pub leaves: Trace,
     made_ms: i64,
     /// The time since which the caller has been waiting only because of the link.
     waits_us: u64,
@@ -42,47 +42,47 @@ pub struct Pending {
 }
 
 impl Pending {
-    pub fn new(request: CommandRequest, leaves: Leaves, world: &World) -> Self {
+    pub fn new(request: CommandRequest, leaves: Trace, world: &World) -> Self {
         let request = CommandRequest { attempt_number: 0, ..request };
         Self { request, leaves, made_ms: world.w.true_ms(), waits_us: world.w.now, stage: Stage::Due(0) }
     }
 }
 
-impl Offices {
+impl OfficeSim {
     /// Breaks the connections to an office server, so that its callers retry at once.
     pub(super) fn break_calls(&mut self, at: usize) {
-        let there = self.people.all.iter_mut().filter(|person| person.machine == Some(at));
+        let there = self.people.all.iter_mut().filter(|person| person.server == Some(at));
         there.filter_map(|person| person.call.as_mut()).for_each(|call| call.stage = Stage::Due(0));
     }
 
     /// Advances a person's call as far as is currently possible.
-    pub(super) fn carry_on(&mut self, world: &mut World, who: usize) {
+    pub(super) fn advance_call(&mut self, world: &mut World, who: usize) {
         let Some(made_ms) = self.people.all[who].call.as_ref().map(|call| call.made_ms) else { return };
-        if world.w.true_ms() - made_ms > PATIENCE_MS {
+        if world.w.true_ms() - made_ms > GIVE_UP_MS {
             return self.end(world, who, None, None);
         }
-        let moved = self.find_machine(world, who);
+        let moved = self.find_server(world, who);
         let (now, person) = (world.w.now, &mut self.people.all[who]);
-        let (Some(call), machine) = (&mut person.call, person.machine.map(|at| &self.machines[at])) else {
+        let (Some(call), server) = (&mut person.call, person.server.map(|at| &self.servers[at])) else {
             return;
         };
         if moved {
             (call.stage, call.waits_us) = (Stage::Due(0), now);
         }
-        let route = machine.map_or(Some(Route::Cluster), |machine| machine.route(&world.w));
-        let could = machine.filter(|machine| {
-            machine.line.is_cut(now)
-                && matches!(route, Some(Route::Cluster | Route::Wait | Route::Here))
-                && machine.status(&world.w).is_some_and(|status| status.ready)
+        let route = server.map_or(Some(Route::Cluster), |server| server.route(&world.w));
+        let could = server.filter(|server| {
+            server.link.is_cut(now)
+                && matches!(route, Some(Route::Cluster | Route::Wait | Route::Local))
+                && server.status(&world.w).is_some_and(|status| status.ready)
         });
         match could {
-            Some(machine) => {
+            Some(server) => {
                 let since = call
                     .waits_us
-                    .max(machine.line.cut_since_us)
-                    .max(machine.line.heard_us)
-                    .max(machine.start_us);
-                let answered = route == Some(Route::Here) && now > since;
+                    .max(server.link.cut_since_us)
+                    .max(server.link.heard_us)
+                    .max(server.start_us);
+                let answered = route == Some(Route::Local) && now > since;
                 world
                     .w
                     .watch
@@ -94,47 +94,47 @@ impl Offices {
         }
         match (route, &call.stage) {
             (_, Stage::Due(due)) if now < *due => {}
-            (Some(Route::Here), _) => self.decide(world, who),
-            (Some(Route::Cluster), Stage::Due(_)) => self.pass_on(world, who),
+            (Some(Route::Local), _) => self.decide(world, who),
+            (Some(Route::Cluster), Stage::Due(_)) => self.forward(world, who),
             (Some(Route::Cluster), Stage::Sent(_, until)) if now >= *until => {
                 person.node += 1;
-                self.pass_on(world, who);
+                self.forward(world, who);
             }
             (Some(Route::Cluster), Stage::Held(index, result)) => {
-                let office = machine.and_then(|machine| machine.program.as_ref());
-                if office.is_none_or(|office| office.has_copied(*index)) {
+                let office = server.and_then(|server| server.program.as_ref());
+                if office.is_none_or(|office| office.has_replicated(*index)) {
                     let result = result.clone();
                     self.end(world, who, Some(result), None);
                 }
             }
             (Some(Route::Cluster | Route::Wait), _) => {}
-            (None | Some(Route::Fenced | Route::TooLong), _) => call.stage = Stage::Due(0),
+            (None | Some(Route::Fenced | Route::OfflineTooLong), _) => call.stage = Stage::Due(0),
         }
     }
 
-    fn pass_on(&mut self, world: &mut World, who: usize) {
+    fn forward(&mut self, world: &mut World, who: usize) {
         let person = &mut self.people.all[who];
         let Some(call) = &mut person.call else { return };
         let tag = world.w.next_id();
         call.request.attempt_number += 1;
         call.stage = Stage::Sent(tag, world.w.now + (COMMAND_WITHIN_MS + 500) * 1_000);
         world.w.watch.office.iter_mut().for_each(|ledger| ledger.passed(call.request.request_id.as_u128()));
-        let machine = person.machine.map(|at| &self.machines[at]);
-        let up = Up::Call(machine.map(|machine| machine.pass.clone()), Box::new(call.request.clone()));
-        let (at, node) = (person.machine, machine.map_or(person.node, |machine| machine.node));
-        world.note(|| format!("p{who} passes {} on", call.request.request_id));
+        let server = person.server.map(|at| &self.servers[at]);
+        let up = Up::Call(server.map(|server| server.pass.clone()), Box::new(call.request.clone()));
+        let (at, node) = (person.server, server.map_or(person.node, |server| server.node));
+        world.log_office(|| format!("p{who} passes {} on", call.request.request_id));
         self.send_up(world, at, node, tag, up);
     }
 
     fn decide(&mut self, world: &mut World, who: usize) {
         let person = &mut self.people.all[who];
-        let (Some(call), Some(at)) = (&mut person.call, person.machine) else { return };
+        let (Some(call), Some(at)) = (&mut person.call, person.server) else { return };
         call.request.attempt_number += 1;
         call.stage = Stage::Due(world.w.now + PAUSE_US);
         let CommandRequest {
             principal, workstation, request_id, attempt_number, hash, target, command, ..
         } = call.request.clone();
-        let generation = self.machines[at].pass.generation;
+        let generation = self.servers[at].pass.generation;
         world.w.watch.office.iter_mut().for_each(|ledger| ledger.decides(request_id.as_u128(), generation));
         #[allow(
             clippy::disallowed_methods,
@@ -183,18 +183,26 @@ impl Offices {
         }
     }
 
-    /// Finishes a person's call. `result` is `None` if the caller gave up. `alone` is the generation of the
+    /// Finishes a person's call. `result` is `None` if the caller gave up. `offline_generation` is the generation of the
     /// office server that answered offline, if one did.
-    fn end(&mut self, world: &mut World, who: usize, result: Option<CallResult>, alone: Option<u64>) {
+    fn end(
+        &mut self,
+        world: &mut World,
+        who: usize,
+        result: Option<CallResult>,
+        offline_generation: Option<u64>,
+    ) {
         let Some(call) = self.people.all[who].call.take() else { return };
-        let (request, machine) = (&call.request, self.people.all[who].machine.map(|at| &self.machines[at]));
-        world.w.trace.mix(request.request_id.as_u64_pair().1 ^ alone.unwrap_or(0));
-        world.note(|| format!("p{who} learns of {} from {alone:?}: {result:?}", request.request_id));
+        let (request, server) = (&call.request, self.people.all[who].server.map(|at| &self.servers[at]));
+        world.w.trace.mix(request.request_id.as_u64_pair().1 ^ offline_generation.unwrap_or(0));
+        world.log_office(|| {
+            format!("p{who} learns of {} from {offline_generation:?}: {result:?}", request.request_id)
+        });
         if let Some(result) = &result {
-            check::answered(&mut world.w, &call, result, alone, machine);
+            check::answered(&mut world.w, &call, result, offline_generation, server);
         }
         self.learn(world, who, request, result.as_ref());
         let pause_us = self.people.all[who].pause_us;
-        world.office_later(self.rng.gen_range(pause_us / 8..=2 * pause_us), Happening::Person(who));
+        world.office_later(self.rng.gen_range(pause_us / 8..=2 * pause_us), OfficeEvent::Person(who));
     }
 }

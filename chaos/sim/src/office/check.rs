@@ -2,30 +2,30 @@
 //! an office has settled, and compares its replica with the office's share of the cluster state.
 
 use super::{
-    Offices,
+    OfficeSim,
     calls::Pending,
     link::unreadable,
     region::{self, OFFICE},
-    server::Machine,
+    server::OfficeServer,
 };
 use crate::{core::Core, port::CommandRequest, world::World};
 use okno_checks::{
     invariants::Invariant,
-    office::{Held, HeldBooking, HeldCase, HeldTicket, Leaves, Ledger, Receipt, ended_mark},
+    office::{FinalBooking, FinalCase, FinalState, FinalTicket, Ledger, Receipt, Trace, ended_mark},
 };
 use okno_domain::{
     account,
     case::{self, Case, State, Step},
     draft::{self, Draft},
     entity::{EntityRef, Kind, Principal},
-    office_sync::{self, Keeping, Outpost, Stage},
+    office_sync::{self, HallOwner, OfficeSync, Stage},
     queue::{self, BookingState, Move, Queue, TicketRef},
     registry::{AnyCommand, AnyReply},
     rows::Table,
 };
 use okno_runtime::{
     call::CallResult,
-    codec::{self, CodecError, TIMERS_PART, What},
+    codec::{self, CodecError, RecordKind, TIMERS_PART},
     office::{Office, Route},
     query::Snapshot,
     work::entity_ref,
@@ -42,11 +42,11 @@ use std::collections::BTreeSet;
 pub const OPENED: &str = "opened";
 pub const ACCEPTED: &str = "accepted";
 
-pub fn ticket_mark(ticket: &TicketRef) -> String {
+pub fn ticket_marker(ticket: &TicketRef) -> String {
     format!("{} {}", ticket.day, ticket.number)
 }
 
-pub fn step_mark(step: &Step) -> String {
+pub fn step_marker(step: &Step) -> String {
     match step {
         Step::Accept | Step::AcceptFor(_) => ACCEPTED.to_owned(),
         Step::SendToAuthority { register_number: mark }
@@ -62,44 +62,44 @@ pub const fn accepts(request: &CommandRequest) -> bool {
     matches!(request.command, AnyCommand::Case(case::Command::Advance { step: Step::Accept }))
 }
 
-fn held_case(case: &Case) -> HeldCase {
+fn held_case(case: &Case) -> FinalCase {
     let (root, documents) =
         (case.head(), case.documents().map(|document| (document.reference.clone(), document.added_ms)));
-    let marks = documents.chain(case.steps().map(|record| (step_mark(&record.step), record.stamp.at_ms)));
+    let markers = documents.chain(case.steps().map(|record| (step_marker(&record.step), record.stamp.at_ms)));
     let number = root.number.map(|number| number.to_string());
     let receipt = root.due.as_ref().map(|due| Receipt {
         number: number.clone(),
         accepted_ms: due.accepted_ms,
         deadline: due.deadlines.ready.date.to_string(),
     });
-    HeldCase {
-        marks: marks.chain(root.opened.iter().map(|stamp| (OPENED.to_owned(), stamp.at_ms))).collect(),
+    FinalCase {
+        marks: markers.chain(root.opened.iter().map(|stamp| (OPENED.to_owned(), stamp.at_ms))).collect(),
         number,
         receipt,
     }
 }
 
-/// Records the response that a caller received. `machine` is the office server it called, if it works in the
+/// Records the response that a caller received. `server` is the office server it called, if it works in the
 /// office.
 pub fn answered(
     w: &mut Core,
     call: &Pending,
     result: &CallResult,
-    alone: Option<u64>,
-    machine: Option<&Machine>,
+    offline_generation: Option<u64>,
+    server: Option<&OfficeServer>,
 ) {
-    let status = machine.and_then(|machine| machine.status(w));
-    let shows = machine.filter(|_| status.as_ref().is_some_and(|status| status.ready));
+    let status = server.and_then(|server| server.status(w));
+    let shows = server.filter(|_| status.as_ref().is_some_and(|status| status.ready));
     let Some(ledger) = &mut w.watch.office else { return };
     let id = call.request.request_id.as_u128();
     let CallResult::Done { reply, .. } = result else { return ledger.refused(id) };
     let ticket = match reply {
-        AnyReply::Queue(reply) if call.leaves == Leaves::Ticket => reply.ticket(),
+        AnyReply::Queue(reply) if call.leaves == Trace::Ticket => reply.ticket(),
         _ => None,
     };
-    ledger.done(id, alone, ticket.map(|ticket| ticket_mark(&ticket.ticket)));
+    ledger.done(id, offline_generation, ticket.map(|ticket| ticket_marker(&ticket.ticket)));
     let Some(office) =
-        shows.and_then(|machine| machine.program.as_ref()).filter(|_| call.leaves == Leaves::Paper)
+        shows.and_then(|server| server.program.as_ref()).filter(|_| call.leaves == Trace::CaseChange)
     else {
         return;
     };
@@ -124,36 +124,36 @@ pub fn answered(
 /// Records a commit when the first node applies it.
 pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError> {
     fn events<V: DeserializeOwned>(kind: Kind, records: &[Record]) -> Result<Vec<V>, CodecError> {
-        records.iter().map(|record| codec::decode(What::Event(kind), record)).collect()
+        records.iter().map(|record| codec::decode(RecordKind::Event(kind), record)).collect()
     }
     let Some(this) = entity_ref(&commit.entity) else { return Ok(()) };
-    let (kind, records, mut marks) = (this.kind, commit.events.as_slice(), Vec::new());
+    let (kind, records, mut markers) = (this.kind, commit.events.as_slice(), Vec::new());
     match kind {
-        Kind::Case => marks.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
+        Kind::Case => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
             case::Event::Opened(_) => Some(OPENED.to_owned()),
             case::Event::DocumentAdded(document) => Some(document.reference.clone()),
-            case::Event::Stepped(stepped) => Some(step_mark(&stepped.record.step)),
+            case::Event::Stepped(stepped) => Some(step_marker(&stepped.record.step)),
             _ => None,
         })),
-        Kind::Queue => marks.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
+        Kind::Queue => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
             queue::Event::Moved(moved) if moved.what == Move::Taken => {
-                Some(ticket_mark(&moved.ticket.ticket))
+                Some(ticket_marker(&moved.ticket.ticket))
             }
             // A visit that is synced after the cluster has closed that day is no longer applied.
             queue::Event::Moved(moved) if matches!(moved.what, Move::Finished | Move::DayOver) => {
                 if moved.what == Move::Finished {
-                    ledger.served(&ticket_mark(&moved.ticket.ticket));
+                    ledger.served(&ticket_marker(&moved.ticket.ticket));
                 }
-                Some(ended_mark(&ticket_mark(&moved.ticket.ticket)))
+                Some(ended_mark(&ticket_marker(&moved.ticket.ticket)))
             }
             queue::Event::BookingChanged(booking) => Some(booking.reference.clone()),
             _ => None,
         })),
-        Kind::Draft => marks.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
+        Kind::Draft => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
             draft::Event::Put { text } => Some(hex::encode(text.sha256)),
             draft::Event::Removed => None,
         })),
-        Kind::Account => marks.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
+        Kind::Account => markers.extend(events(kind, records)?.into_iter().filter_map(|event| match event {
             account::Event::SignedIn { session, .. } => Some(session.id.clone()),
             _ => None,
         })),
@@ -163,27 +163,27 @@ pub fn committed(ledger: &mut Ledger, commit: &Commit) -> Result<(), CodecError>
             {
                 ledger.waits_no_longer();
             }
-            events(kind, records)?.iter().for_each(|event| of_outpost(ledger, event));
+            events(kind, records)?.iter().for_each(|event| on_sync_event(ledger, event));
         }
         _ => {}
     }
-    marks.into_iter().for_each(|mark| ledger.arrived(this.to_string(), mark));
+    markers.into_iter().for_each(|mark| ledger.arrived(this.to_string(), mark));
     Ok(())
 }
 
-fn of_outpost(ledger: &mut Ledger, event: &office_sync::Event) {
+fn on_sync_event(ledger: &mut Ledger, event: &office_sync::Event) {
     match event {
         office_sync::Event::TaskOpened(task) => {
-            if task.finding.doubt.why == office_sync::Why::ClockWrong {
+            if task.finding.warning.why == office_sync::ConflictKind::ClockWrong {
                 ledger.clock_wrong();
             }
             let request = task.finding.entry.request.as_ref();
-            ledger.task(request.map(|request| request.id.as_u128()), task.finding.doubt.stands);
+            ledger.task(request.map(|request| request.id.as_u128()), task.finding.warning.stands);
         }
-        office_sync::Event::MachineChanged(machine)
-            if matches!(machine.stage, Stage::GivenUp | Stage::Admitted) =>
+        office_sync::Event::MachineChanged(server)
+            if matches!(server.stage, Stage::GivenUp | Stage::Admitted) =>
         {
-            ledger.given_up(machine.generation, machine.stage == Stage::Admitted);
+            ledger.retired(server.generation, server.stage == Stage::Admitted);
         }
         office_sync::Event::Stands(root) => ledger.reunions(root.reunions),
         _ => {}
@@ -193,7 +193,7 @@ fn of_outpost(ledger: &mut Ledger, event: &office_sync::Event) {
 impl World {
     /// Returns why the office has not settled, or `None` if it is online, fully synced, and its replica is up
     /// to date.
-    pub fn office_unrest(&self) -> Option<String> {
+    pub fn office_unsettled_reason(&self) -> Option<String> {
         let office = self.office.as_ref()?;
         if let Some(call) = office.people.all.iter().find_map(|person| person.call.as_ref()) {
             return Some(format!("a call waits: {call:?}"));
@@ -201,21 +201,22 @@ impl World {
         let Some(current) = office.current().filter(|_| office.people.script.is_empty()) else {
             return Some("the office is not set up".to_owned());
         };
-        for (at, machine) in office.machines.iter().enumerate() {
+        for (at, server) in office.servers.iter().enumerate() {
             let route = if at == current { Route::Cluster } else { Route::Fenced };
-            let status = machine.status(&self.w);
-            let rests = status.as_ref().is_some_and(|status| status.route == route && status.untold == 0);
+            let status = server.status(&self.w);
+            let rests = status.as_ref().is_some_and(|status| status.route == route && status.unsynced == 0);
             let copied = |program: &Office| {
-                status.as_ref().is_some_and(|status| status.ready) && program.has_copied(self.w.watch.last())
+                status.as_ref().is_some_and(|status| status.ready)
+                    && program.has_replicated(self.w.watch.last())
             };
-            let level = at != current || machine.program.as_ref().is_some_and(copied);
-            if !(rests && level) && (at == current || machine.start_us != u64::MAX) {
+            let level = at != current || server.program.as_ref().is_some_and(copied);
+            if !(rests && level) && (at == current || server.start_us != u64::MAX) {
                 return Some(format!("the office's machine {at} is {status:?}"));
             }
         }
-        let live = self.ready_leader().and_then(|node| self.machines[node].live.as_ref())?;
-        let root = live.source(&self.w, OFFICE, |source| Ok(source.outpost()?.head().clone())).ok()?;
-        (root.keeping != Keeping::Cluster || root.unsettled > 0).then(|| format!("the outpost is {root:?}"))
+        let live = self.ready_leader().and_then(|node| self.hosts[node].process.as_ref())?;
+        let root = live.source(&self.w, OFFICE, |source| Ok(source.office_sync()?.head().clone())).ok()?;
+        (root.keeping != HallOwner::Cluster || root.unsettled > 0).then(|| format!("the outpost is {root:?}"))
     }
 
     /// Checks the leader's state with the office checker, and the office's replica against the leader's
@@ -223,35 +224,35 @@ impl World {
     pub fn compare_office(&mut self) {
         let Some(node) = self.ready_leader() else { return };
         self.with_office(|world, office| {
-            let Some(reader) = world.machines[node].live.as_ref().map(|live| live.reader.clone()) else {
+            let Some(reader) = world.hosts[node].process.as_ref().map(|live| live.reader.clone()) else {
                 return;
             };
-            let copy =
-                office.current().and_then(|at| office.machines[at].program.as_ref()).map(Office::reader);
-            let judged = Snapshot::of(reader.view()).and_then(|seen| {
+            let replica =
+                office.current().and_then(|at| office.servers[at].program.as_ref()).map(Office::reader);
+            let checked = Snapshot::of(reader.view()).and_then(|seen| {
                 let held = office.held(&seen)?;
                 world.w.watch.office.iter_mut().for_each(|ledger| ledger.finish(&held));
-                if world.w.trace.on() {
+                if world.w.trace.is_enabled() {
                     for task in
-                        seen.entity::<Outpost>(OFFICE)?.iter().flat_map(|outpost| outpost.value.tasks())
+                        seen.entity::<OfficeSync>(OFFICE)?.iter().flat_map(|outpost| outpost.value.tasks())
                     {
-                        world.note(|| format!("{task:?}"));
+                        world.log_office(|| format!("{task:?}"));
                     }
                 }
-                copy.map_or(Ok(None), |copy| difference(&reader.view(), &copy.view()))
+                replica.map_or(Ok(None), |replica| difference(&reader.view(), &replica.view()))
             });
-            match judged {
+            match checked {
                 Ok(None) => {}
-                Ok(Some(text)) => world.w.watch.breach(Invariant::OfficeReturns, text),
+                Ok(Some(text)) => world.w.watch.violation(Invariant::OfficeReturns, text),
                 Err(error) => unreadable(world, node, &error),
             }
         });
     }
 }
 
-impl Offices {
-    fn held(&self, seen: &Snapshot) -> Result<Held, StorageError> {
-        let mut held = Held::default();
+impl OfficeSim {
+    fn held(&self, seen: &Snapshot) -> Result<FinalState, StorageError> {
+        let mut held = FinalState::default();
         for id in &self.people.cases {
             let name = region::entity(Kind::Case, id).to_string();
             held.cases.extend(seen.entity::<Case>(id)?.map(|case| (name, held_case(&case.value))));
@@ -269,11 +270,15 @@ impl Offices {
         held.tickets.extend(queue.value.all_tickets().filter(|ticket| !ticket.state.is_final()).map(
             |ticket| {
                 let window = ticket.state.occupies().map(|window| format!("{} {window}", ticket.ticket.day));
-                HeldTicket { mark: ticket_mark(&ticket.ticket), day: ticket.ticket.day.to_string(), window }
+                FinalTicket {
+                    mark: ticket_marker(&ticket.ticket),
+                    day: ticket.ticket.day.to_string(),
+                    window,
+                }
             },
         ));
         let expected = queue.value.bookings().filter(|booking| booking.state == BookingState::Booked);
-        held.bookings.extend(expected.map(|booking| HeldBooking {
+        held.bookings.extend(expected.map(|booking| FinalBooking {
             mark: booking.reference.clone(),
             slot: format!("{} {}", booking.service, booking.slot_ms),
         }));
@@ -283,7 +288,7 @@ impl Offices {
 
 /// Returns the first difference between a replica and the office's share of the cluster state. The replica
 /// may lack closed cases and deleted drafts.
-fn difference(cluster: &StateView, copy: &StateView) -> Result<Option<String>, StorageError> {
+fn difference(cluster: &StateView, replica: &StateView) -> Result<Option<String>, StorageError> {
     let content = |view: &StateView, key: &EntityKey| {
         let stored = view.entity(key)?;
         let parts = |parts: Vec<(bytes::Bytes, Record)>| {
@@ -293,11 +298,11 @@ fn difference(cluster: &StateView, copy: &StateView) -> Result<Option<String>, S
     };
     let mut cases = BTreeSet::new();
     for kind in [Kind::Catalogue, Kind::Directory, Kind::Queue, Kind::Account, Kind::Draft, Kind::Case] {
-        let keys = [cluster, copy].map(|view| view.entities(kind.name(), None, usize::MAX));
+        let keys = [cluster, replica].map(|view| view.entities(kind.name(), None, usize::MAX));
         for key in
             keys.into_iter().collect::<Result<Vec<_>, _>>()?.into_iter().flatten().collect::<BTreeSet<_>>()
         {
-            let (there, here) = (content(cluster, &key)?, content(copy, &key)?);
+            let (there, here) = (content(cluster, &key)?, content(replica, &key)?);
             let (own, needed) = share(&region::entity(kind, key.id()), there.as_ref().map(|(root, _)| root));
             if here.is_some() && kind == Kind::Case {
                 cases.insert(key.clone());
@@ -316,7 +321,7 @@ fn difference(cluster: &StateView, copy: &StateView) -> Result<Option<String>, S
     }
     let rows = |view: &StateView| view.rows(Table::CaseByState.number(), &[], &[u8::MAX], None, usize::MAX);
     let listed: Vec<_> = rows(cluster)?.into_iter().filter(|(_, case)| cases.contains(case)).collect();
-    Ok((listed != rows(copy)?).then(|| "the copy lists its cases otherwise than the cluster".to_owned()))
+    Ok((listed != rows(replica)?).then(|| "the copy lists its cases otherwise than the cluster".to_owned()))
 }
 
 /// Returns whether a replica may contain this entity, and whether it must.
@@ -325,11 +330,11 @@ fn share(this: &EntityRef, root: Option<&Record>) -> (bool, bool) {
     match this.kind {
         Kind::Queue => (this.id == OFFICE, this.id == OFFICE),
         Kind::Draft => {
-            let root = codec::decode::<draft::Root>(What::Root(Kind::Draft), root);
+            let root = codec::decode::<draft::Root>(RecordKind::Root(Kind::Draft), root);
             (true, root.is_ok_and(|root| root.text.is_some()))
         }
         Kind::Case => {
-            codec::decode::<case::Root>(What::Root(Kind::Case), root).map_or((false, true), |root| {
+            codec::decode::<case::Root>(RecordKind::Root(Kind::Case), root).map_or((false, true), |root| {
                 let closed = matches!(root.life.state(), State::Issued | State::Withdrawn);
                 (root.office == OFFICE, root.office == OFFICE && !closed)
             })

@@ -5,7 +5,7 @@
 //! held back (long polling). The leader tracks the office's lease.
 
 use super::{
-    Happening, Offices, Told,
+    OfficeEvent, OfficeSim, TaggedResult,
     faults::Cut,
     region::{self, OFFICE},
 };
@@ -14,12 +14,12 @@ use bytes::Bytes;
 use okno_checks::invariants::Invariant;
 use okno_domain::{
     entity::{EntityRef, Kind as EntityKind, Principal},
-    office_sync::{self, Pass, Verdict},
+    office_sync::{self, Pass, PassStatus},
     registry::AnyCommand,
 };
 use okno_runtime::{
     call::CallResult,
-    office::{Ask, Asked, Frame, Heard, Ledger, PULL_WAIT_MS},
+    office::{Asked, Contact, Frame, Ledger, PULL_WAIT_MS, SyncRequest},
 };
 use okno_storage::error::StorageError;
 use rand::Rng;
@@ -33,7 +33,7 @@ const JOB_US: u64 = 6_000_000;
 /// How long a successful ReadIndex lets a node respond without another one. This and the leader's lease check
 /// interval below match production.
 const CONFIRMED_US: u64 = 1_000_000;
-const LOOK_EVERY_US: u64 = 500_000;
+const LEASE_CHECK_US: u64 = 500_000;
 /// The latency within the cluster's own network.
 const NEAR_US: u64 = 400;
 /// The transmission time of one byte at 256 kbit/s.
@@ -41,21 +41,21 @@ const NARROW_US: u64 = 31;
 
 #[derive(Debug)]
 pub enum Up {
-    Ask(Bytes),
+    Sync(Bytes),
     /// A call, with the pass (credentials) of the office server that forwards it, if any.
     Call(Option<Pass>, Box<CommandRequest>),
 }
 
 #[derive(Debug)]
 pub enum Down {
-    Said(Bytes),
+    Synced(Bytes),
     Result(CallResult),
     /// The node is down or cannot respond.
     Failed,
 }
 
 #[derive(Debug, Default)]
-pub struct Line {
+pub struct OfficeLink {
     delay_us: (u64, u64),
     byte_us: u64,
     /// The time until which the link is cut towards the cluster. The next fields give the same for the
@@ -72,7 +72,7 @@ pub struct Line {
     pub heard_us: u64,
 }
 
-impl Line {
+impl OfficeLink {
     pub fn draw(rng: &mut ChaCha8Rng) -> Self {
         let delay_us = [(500, 3_000), (4_000, 15_000), (15_000, 60_000)][rng.gen_range(0..3)];
         Self { delay_us, byte_us: if rng.gen_bool(0.3) { NARROW_US } else { 0 }, ..Self::default() }
@@ -82,11 +82,11 @@ impl Line {
         now < self.up_cut_us || now < self.down_cut_us
     }
 
-    pub fn mend(&mut self) {
+    pub fn heal(&mut self) {
         *self = Self { delay_us: self.delay_us, byte_us: self.byte_us, ..Self::default() };
     }
 
-    fn way_us(&self, bytes: usize, rng: &mut ChaCha8Rng) -> u64 {
+    fn latency_us(&self, bytes: usize, rng: &mut ChaCha8Rng) -> u64 {
         rng.gen_range(self.delay_us.0..=self.delay_us.1) + self.byte_us * bytes as u64
     }
 }
@@ -111,7 +111,7 @@ pub struct Job {
     boot: u32,
     since_us: u64,
     /// The sync request, or `None` for a call.
-    ask: Option<Ask>,
+    sync_request: Option<SyncRequest>,
     stage: Stage,
     /// True once a ReadIndex request has succeeded for this job.
     current: bool,
@@ -122,54 +122,55 @@ pub struct Job {
 pub struct Lease {
     /// The leader's lease ledger. Other nodes' reports reach it instantly.
     ledger: Ledger,
-    looked_us: u64,
+    checked_us: u64,
     /// The start time of the last successful ReadIndex request of each process, by boot number.
     confirmed_us: BTreeMap<u32, u64>,
 }
 
-impl Offices {
+impl OfficeSim {
     /// Sends a request to a node. `node` wraps around the current members, like an index into an address
     /// list.
     pub(super) fn send_up(
         &mut self,
         world: &mut World,
-        machine: Option<usize>,
+        server: Option<usize>,
         node: usize,
         tag: u64,
         up: Up,
     ) {
-        let members: Vec<usize> = (0..world.machines.len()).filter(|node| world.is_member(*node)).collect();
+        let members: Vec<usize> = (0..world.hosts.len()).filter(|node| world.is_member(*node)).collect();
         let Some(&node) = members.get(node % members.len().max(1)) else { return };
         let mut after_us = NEAR_US;
-        if let Some(line) = machine.map(|at| &self.machines[at].line) {
-            if world.w.now < line.up_cut_us {
+        if let Some(link) = server.map(|at| &self.servers[at].link) {
+            if world.w.now < link.up_cut_us {
                 return;
             }
-            after_us = line.way_us(if let Up::Ask(bytes) = &up { bytes.len() } else { 300 }, &mut self.rng);
-            if world.w.now < line.late_us && self.rng.gen_bool(0.5) {
+            after_us =
+                link.latency_us(if let Up::Sync(bytes) = &up { bytes.len() } else { 300 }, &mut self.rng);
+            if world.w.now < link.late_us && self.rng.gen_bool(0.5) {
                 world.w.count(Kind::LateAsk);
                 after_us += self.rng.gen_range(500_000..7_000_000);
             }
         }
-        world.office_later(after_us, Happening::Up { machine, node, tag, up });
+        world.office_later(after_us, OfficeEvent::Up { server, node, tag, up });
     }
 
-    fn send_down(&mut self, world: &mut World, (machine, tag): (Option<usize>, u64), down: Down) {
+    fn send_down(&mut self, world: &mut World, (server, tag): (Option<usize>, u64), down: Down) {
         let mut after_us = NEAR_US;
-        if let Some(line) = machine.map(|at| &self.machines[at].line) {
-            if world.w.now < line.lossy_us && self.rng.gen_bool(0.4) {
+        if let Some(link) = server.map(|at| &self.servers[at].link) {
+            if world.w.now < link.lossy_us && self.rng.gen_bool(0.4) {
                 return world.w.count(Kind::LostAnswer);
             }
-            after_us =
-                line.way_us(if let Down::Said(bytes) = &down { bytes.len() } else { 300 }, &mut self.rng);
+            after_us = link
+                .latency_us(if let Down::Synced(bytes) = &down { bytes.len() } else { 300 }, &mut self.rng);
         }
-        world.office_later(after_us, Happening::Down { machine, tag, down });
+        world.office_later(after_us, OfficeEvent::Down { server, tag, down });
     }
 
-    pub(super) fn came_down(&mut self, world: &mut World, machine: Option<usize>, tag: u64, down: Down) {
+    pub(super) fn on_response(&mut self, world: &mut World, server: Option<usize>, tag: u64, down: Down) {
         world.w.trace.mix(world.w.now << 16 | 43 << 8);
-        if let Some(at) = machine {
-            if world.w.now < self.machines[at].line.down_cut_us {
+        if let Some(at) = server {
+            if world.w.now < self.servers[at].link.down_cut_us {
                 return;
             }
             self.count_message(world, at);
@@ -183,12 +184,12 @@ impl Offices {
         if let Some(at) = from.0 {
             self.count_message(world, at);
         }
-        let (host, foreign) = (&world.machines[node], world.is_foreign(node));
+        let (host, foreign) = (&world.hosts[node], world.is_foreign(node));
         if host.paused_until > world.w.now {
             let after_us = host.paused_until - world.w.now;
-            return world.office_later(after_us, Happening::Up { machine: from.0, node, tag: from.1, up });
+            return world.office_later(after_us, OfficeEvent::Up { server: from.0, node, tag: from.1, up });
         }
-        let Some(live) = host.live.as_ref().filter(|live| live.serves() && !foreign) else {
+        let Some(live) = host.process.as_ref().filter(|live| live.serves() && !foreign) else {
             if self.rng.gen_bool(0.7) {
                 self.send_down(world, from, Down::Failed);
             }
@@ -196,40 +197,47 @@ impl Offices {
         };
         let (boot, since_us) = (live.boot, world.w.now);
         let mut job =
-            Job { from, node, boot, since_us, ask: None, stage: Stage::Applying(0), current: false };
+            Job { from, node, boot, since_us, sync_request: None, stage: Stage::Applying(0), current: false };
         let request = match up {
             Up::Call(pass, request) => {
                 let in_charge = |pass: &Pass| {
-                    let verdict = live.source(&world.w, OFFICE, |source| Ok(source.outpost()?.judge(pass)));
-                    verdict.is_ok_and(|verdict| verdict == Verdict::InCharge)
+                    let verdict =
+                        live.source(&world.w, OFFICE, |source| Ok(source.office_sync()?.check_pass(pass)));
+                    verdict.is_ok_and(|verdict| verdict == PassStatus::InCharge)
                 };
                 if !pass.as_ref().is_none_or(in_charge) {
                     return self.send_down(world, from, Down::Failed);
                 }
                 Some(*request)
             }
-            Up::Ask(bytes) => {
-                let asked = match Asked::decode(&bytes) {
-                    Ok(asked) => asked,
+            Up::Sync(bytes) => {
+                let decoded = match Asked::decode(&bytes) {
+                    Ok(decoded) => decoded,
                     Err(error) => {
-                        return world.w.watch.breach(Invariant::StopsWhenWrong, format!("an ask: {error}"));
+                        return world
+                            .w
+                            .watch
+                            .violation(Invariant::StopsWhenWrong, format!("an ask: {error}"));
                     }
                 };
-                let (command, wall_ms) = (asked.command(), live.wall_ms(&world.w));
-                world.note(|| format!("n{} is asked by m{:?}: {}", node + 1, from.0, shortly(&asked.ask)));
-                job.ask = Some(asked.ask);
-                command.map(|command| self.ask_outpost(region::principal("office", OFFICE), command, wall_ms))
+                let (command, wall_ms) = (decoded.command(), live.wall_ms(&world.w));
+                world.log_office(|| {
+                    format!("n{} is asked by m{:?}: {}", node + 1, from.0, summarise(&decoded.ask))
+                });
+                job.sync_request = Some(decoded.ask);
+                command
+                    .map(|command| self.sync_command(region::principal("office", OFFICE), command, wall_ms))
             }
         };
         let tag = world.w.next_id();
-        if let (Some(request), Some(live)) = (request, &mut world.machines[node].live) {
+        if let (Some(request), Some(live)) = (request, &mut world.hosts[node].process) {
             job.stage = Stage::Commanding;
             live.command_tagged(&mut world.w, tag, request);
         }
         self.jobs.insert(tag, job);
     }
 
-    fn ask_outpost(
+    fn sync_command(
         &mut self,
         principal: Principal,
         command: office_sync::Command,
@@ -268,25 +276,25 @@ impl Offices {
 
     /// Advances the nodes' jobs.
     pub(super) fn work(&mut self, world: &mut World) {
-        for (tag, told) in std::mem::take(&mut world.w.told) {
+        for (tag, outcome) in std::mem::take(&mut world.w.office_results) {
             let Some(mut job) = self.jobs.remove(&tag) else { continue };
-            job.stage = match told {
-                Told::Command(result) if job.ask.is_none() => {
+            job.stage = match outcome {
+                TaggedResult::Command(result) if job.sync_request.is_none() => {
                     self.send_down(world, job.from, Down::Result(result));
                     continue;
                 }
-                Told::Command(CallResult::Done { index, .. }) => Stage::Applying(index),
-                Told::Command(CallResult::Refused(refusal)) => {
-                    world.note(|| format!("an ask is refused: {}", refusal.reason));
+                TaggedResult::Command(CallResult::Done { index, .. }) => Stage::Applying(index),
+                TaggedResult::Command(CallResult::Refused(refusal)) => {
+                    world.log_office(|| format!("an ask is refused: {}", refusal.reason));
                     self.read_index(world, tag, job);
                     continue;
                 }
-                Told::Read(true) => {
+                TaggedResult::Read(true) => {
                     job.current = true;
                     self.lease.confirmed_us.insert(job.boot, job.since_us);
                     Stage::Applying(0)
                 }
-                Told::Command(_) | Told::Read(false) => {
+                TaggedResult::Command(_) | TaggedResult::Read(false) => {
                     self.send_down(world, job.from, Down::Failed);
                     continue;
                 }
@@ -296,8 +304,8 @@ impl Offices {
         let now = world.w.now;
         self.jobs.retain(|_, job| world.w.boots[job.node] == Some(job.boot) && now < job.since_us + JOB_US);
         let is_due = |job: &Job| {
-            let host = &world.machines[job.node];
-            let Some(live) = host.live.as_ref().filter(|live| live.serves() && host.paused_until <= now)
+            let host = &world.hosts[job.node];
+            let Some(live) = host.process.as_ref().filter(|live| live.serves() && host.paused_until <= now)
             else {
                 return false;
             };
@@ -316,7 +324,7 @@ impl Offices {
     }
 
     fn read_index(&mut self, world: &mut World, tag: u64, job: Job) {
-        if world.machines[job.node].live.as_mut().is_some_and(|live| live.read_tagged(&mut world.w, tag)) {
+        if world.hosts[job.node].process.as_mut().is_some_and(|live| live.read_tagged(&mut world.w, tag)) {
             self.jobs.insert(tag, Job { stage: Stage::Reading, ..job });
         } else {
             self.send_down(world, job.from, Down::Failed);
@@ -324,51 +332,53 @@ impl Offices {
     }
 
     fn answer(&mut self, world: &mut World, tag: u64, job: Job) {
-        let (Some(live), Some(ask)) = (&world.machines[job.node].live, &job.ask) else { return };
-        let said = match live.source(&world.w, OFFICE, |source| source.answer(ask)) {
-            Ok(said) => said,
+        let (Some(live), Some(sync_request)) = (&world.hosts[job.node].process, &job.sync_request) else {
+            return;
+        };
+        let response = match live.source(&world.w, OFFICE, |source| source.respond(sync_request)) {
+            Ok(response) => response,
             Err(error) => {
                 unreadable(world, job.node, &error);
                 return self.send_down(world, job.from, Down::Failed);
             }
         };
-        let in_charge = said.standing.verdict == Verdict::InCharge;
+        let in_charge = response.standing.verdict == PassStatus::InCharge;
         let confirmed =
             self.lease.confirmed_us.get(&job.boot).is_some_and(|at| job.since_us < at + CONFIRMED_US);
         if !(job.current || (in_charge && confirmed)) {
             return self.read_index(world, tag, job);
         }
         if in_charge {
-            let heard = Heard { office: OFFICE.to_owned(), generation: said.standing.generation, ago_ms: 0 };
-            self.lease.ledger.hear(&heard, world.w.now / 1_000);
+            let heard =
+                Contact { office: OFFICE.to_owned(), generation: response.standing.generation, ago_ms: 0 };
+            self.lease.ledger.record_contact(&heard, world.w.now / 1_000);
         }
         let until = job.since_us + PULL_WAIT_MS * 1_000;
-        let waits = matches!(ask, Ask::Pull { wait: true, .. }) && world.w.now < until;
-        if waits && !said.frame.as_ref().is_none_or(Frame::is_news) {
-            self.jobs.insert(tag, Job { stage: Stage::Holding(said.standing.index, until), ..job });
+        let waits = matches!(sync_request, SyncRequest::Pull { wait: true, .. }) && world.w.now < until;
+        if waits && !response.frame.as_ref().is_none_or(Frame::has_changes) {
+            self.jobs.insert(tag, Job { stage: Stage::Holding(response.standing.index, until), ..job });
         } else {
-            self.send_down(world, job.from, said.encode().map_or(Down::Failed, Down::Said));
+            self.send_down(world, job.from, response.encode().map_or(Down::Failed, Down::Synced));
         }
     }
 
     /// Lets the leader mark the office as offline when its server has been silent for a whole lease.
-    pub(super) fn keep_lease(&mut self, world: &mut World) {
-        let Some(node) =
-            world.ready_leader().filter(|node| world.machines[*node].paused_until <= world.w.now)
+    pub(super) fn check_lease(&mut self, world: &mut World) {
+        let Some(node) = world.ready_leader().filter(|node| world.hosts[*node].paused_until <= world.w.now)
         else {
             return;
         };
-        let Some(live) = world.machines[node].live.as_mut() else { return };
+        let Some(live) = world.hosts[node].process.as_mut() else { return };
         let now = world.w.now;
-        if now < self.lease.looked_us + LOOK_EVERY_US {
+        if now < self.lease.checked_us + LEASE_CHECK_US {
             return;
         }
-        self.lease.looked_us = now;
-        let Ok(outpost) = live.source(&world.w, OFFICE, |source| source.outpost()) else { return };
+        self.lease.checked_us = now;
+        let Ok(outpost) = live.source(&world.w, OFFICE, |source| source.office_sync()) else { return };
         let wall_ms = live.wall_ms(&world.w);
         for (_, lapse) in self.lease.ledger.look(live.role.term, [&outpost], now / 1_000, wall_ms) {
             let request =
-                self.ask_outpost(region::principal("node", &(node + 1).to_string()), lapse, wall_ms);
+                self.sync_command(region::principal("node", &(node + 1).to_string()), lapse, wall_ms);
             let tag = world.w.next_id();
             live.command_tagged(&mut world.w, tag, request);
         }
@@ -377,15 +387,15 @@ impl Offices {
 
 /// Reports a read error as a violation, unless the node was damaged on purpose.
 pub(super) fn unreadable(world: &mut World, node: usize, error: &StorageError) {
-    if !world.machines[node].damaged {
+    if !world.hosts[node].damaged {
         world.w.watch_unreadable(node, &error.to_string());
     }
 }
 
-fn shortly(ask: &Ask) -> String {
-    match ask {
-        Ask::Claim { .. } => "claim".to_owned(),
-        Ask::Tell(telling) => {
+fn summarise(sync_request: &SyncRequest) -> String {
+    match sync_request {
+        SyncRequest::Claim { .. } => "claim".to_owned(),
+        SyncRequest::Push(telling) => {
             let sequences: Vec<u64> = telling.entries.iter().map(|entry| entry.sequence).collect();
             format!("tell {sequences:?}, last: {}", telling.last)
         }

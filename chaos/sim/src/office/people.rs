@@ -4,14 +4,14 @@
 //! servers.
 
 use super::{
-    Happening, Offices,
+    OfficeEvent, OfficeSim,
     calls::Pending,
     check::{self, ACCEPTED, OPENED},
     region::{self, CLERKS, NEIGHBOUR, OFFICE, SERVICES, entity},
-    server::Machine,
+    server::OfficeServer,
 };
 use crate::{clients::fixtures, port::CommandRequest, world::World};
-use okno_checks::office::{Leaves, ended_mark};
+use okno_checks::office::{Trace, ended_mark};
 use okno_domain::{
     account::{self, Account, SignIn},
     case::{self, Case, DocumentForm, Opening, State, Step},
@@ -19,7 +19,7 @@ use okno_domain::{
     entity::{EntityRef, Kind, Principal},
     exchange::{Content, sha256},
     ids::case_id,
-    office_sync::{self, Outpost, Stage},
+    office_sync::{self, OfficeSync, Stage},
     queue::{self, BookingRef, Purpose, Queue, TicketState, VisitOutcome},
     registry::{AnyCommand, AnyReply},
     time::{DAY_MS, MINUTE_MS},
@@ -49,7 +49,7 @@ enum Role {
 pub struct Person {
     role: Role,
     /// The office server that the person uses. With `None`, the person calls the cluster directly at `node`.
-    pub machine: Option<usize>,
+    pub server: Option<usize>,
     pub node: usize,
     /// The typical time between two calls.
     pub pause_us: u64,
@@ -68,11 +68,11 @@ pub struct People {
     pub working: VecDeque<String>,
     /// The bookings whose visitors have not checked in, each with the principal that made it.
     bookings: Vec<(BookingRef, Principal)>,
-    marks: u64,
+    markers: u64,
 }
 
 /// A planned call: its target, its command, the kind of trace it leaves, and the marker that identifies it.
-struct Wish(EntityRef, AnyCommand, Leaves, String);
+struct PlannedCall(EntityRef, AnyCommand, Trace, String);
 
 impl People {
     pub fn draw(rng: &mut ChaCha8Rng) -> Self {
@@ -85,13 +85,8 @@ impl People {
             (Role::Administrator, 10_000),
         ];
         let roles = (0..CLERKS).map(|clerk| (Role::Clerk(clerk), desk_us)).chain(others);
-        let person = |(role, pause_us)| Person {
-            role,
-            machine: None,
-            node: rng.gen_range(0..3),
-            pause_us,
-            call: None,
-        };
+        let person =
+            |(role, pause_us)| Person { role, server: None, node: rng.gen_range(0..3), pause_us, call: None };
         Self {
             all: roles.map(person).collect(),
             script: region::commands().into(),
@@ -99,158 +94,158 @@ impl People {
             cases: Vec::new(),
             working: VecDeque::new(),
             bookings: Vec::new(),
-            marks: 0,
+            markers: 0,
         }
     }
 
-    fn mark(&mut self) -> String {
-        self.marks += 1;
-        format!("m{}", self.marks)
+    fn marker(&mut self) -> String {
+        self.markers += 1;
+        format!("m{}", self.markers)
     }
 }
 
 /// Returns the command that invites a new office server, starting a new generation.
 pub fn invitation(rng: &mut ChaCha8Rng) -> (EntityRef, AnyCommand) {
-    to_outpost(office_sync::Command::Invite { code: rng.r#gen(), reserve: 1 })
+    to_office_sync(office_sync::Command::Invite { code: rng.r#gen(), reserve: 1 })
 }
 
-fn to_outpost(command: office_sync::Command) -> (EntityRef, AnyCommand) {
+fn to_office_sync(command: office_sync::Command) -> (EntityRef, AnyCommand) {
     (entity(Kind::Outpost, OFFICE), AnyCommand::Outpost(command))
 }
 
-fn in_hall(command: queue::Command, leaves: Leaves, mark: String) -> Wish {
-    Wish(entity(Kind::Queue, OFFICE), AnyCommand::Queue(command), leaves, mark)
+fn in_hall(command: queue::Command, leaves: Trace, marker: String) -> PlannedCall {
+    PlannedCall(entity(Kind::Queue, OFFICE), AnyCommand::Queue(command), leaves, marker)
 }
 
-fn of_case(id: &str, command: case::Command, mark: String) -> Wish {
-    Wish(entity(Kind::Case, id), AnyCommand::Case(command), Leaves::Paper, mark)
+fn of_case(id: &str, command: case::Command, marker: String) -> PlannedCall {
+    PlannedCall(entity(Kind::Case, id), AnyCommand::Case(command), Trace::CaseChange, marker)
 }
 
 /// Plans the opening of a case. Its id is filled in once the request id is known.
-fn opening(opening: Opening) -> Wish {
+fn opening(opening: Opening) -> PlannedCall {
     of_case("", opening.into(), OPENED.to_owned())
 }
 
-fn document(id: &str, mark: String) -> Wish {
-    let (kind, form, reference) = ("passport".to_owned(), DocumentForm::Original, mark.clone());
-    of_case(id, case::Command::AddDocument { kind, form, sheets: 1, reference, note: String::new() }, mark)
+fn document(id: &str, marker: String) -> PlannedCall {
+    let (kind, form, reference) = ("passport".to_owned(), DocumentForm::Original, marker.clone());
+    of_case(id, case::Command::AddDocument { kind, form, sheets: 1, reference, note: String::new() }, marker)
 }
 
-fn step(id: &str, step: Step) -> Wish {
-    let mark = check::step_mark(&step);
-    of_case(id, case::Command::Advance { step }, mark)
+fn step(id: &str, step: Step) -> PlannedCall {
+    let marker = check::step_marker(&step);
+    of_case(id, case::Command::Advance { step }, marker)
 }
 
-impl Offices {
+impl OfficeSim {
     /// Moves a person in the office to the current server once that is ready. The first clerk stays on the
     /// old server until it reports being fenced. Returns true if the person moved.
-    pub(super) fn find_machine(&mut self, world: &World, who: usize) -> bool {
+    pub(super) fn find_server(&mut self, world: &World, who: usize) -> bool {
         let (current, person) = (self.current(), &mut self.people.all[who]);
-        if !matches!(person.role, Role::Clerk(_) | Role::Kiosk) || person.machine == current {
+        if !matches!(person.role, Role::Clerk(_) | Role::Kiosk) || person.server == current {
             return false;
         }
-        let stays = |at: usize| self.machines[at].route(&world.w) != Some(Route::Fenced);
-        let ready = |at: usize| self.machines[at].status(&world.w).is_some_and(|status| status.ready);
+        let stays = |at: usize| self.servers[at].route(&world.w) != Some(Route::Fenced);
+        let ready = |at: usize| self.servers[at].status(&world.w).is_some_and(|status| status.ready);
         let moves = current.is_some_and(ready)
-            && !(person.role == Role::Clerk(0) && person.machine.is_some_and(stays));
+            && !(person.role == Role::Clerk(0) && person.server.is_some_and(stays));
         if moves {
-            person.machine = current;
+            person.server = current;
         }
         moves
     }
 
     /// Starts an idle person's next call, or schedules another try.
-    pub(super) fn think(&mut self, world: &mut World, who: usize) {
-        self.find_machine(world, who);
-        let Person { role, machine, pause_us, .. } = self.people.all[who];
+    pub(super) fn start_call(&mut self, world: &mut World, who: usize) {
+        self.find_server(world, who);
+        let Person { role, server, pause_us, .. } = self.people.all[who];
         if self.healed && role != Role::Administrator {
             return;
         }
-        let reader = match (role, machine) {
-            (_, Some(at)) => self.machines[at].program.as_ref().map(|office| office.reader()),
+        let reader = match (role, server) {
+            (_, Some(at)) => self.servers[at].program.as_ref().map(|office| office.reader()),
             (Role::Clerk(_) | Role::Kiosk, None) => None,
             _ => {
-                world.ready_leader().and_then(|node| Some(world.machines[node].live.as_ref()?.reader.clone()))
+                world.ready_leader().and_then(|node| Some(world.hosts[node].process.as_ref()?.reader.clone()))
             }
         };
-        let begun = role == Role::Administrator || !self.machines.is_empty();
+        let begun = role == Role::Administrator || !self.servers.is_empty();
         let seen = reader.filter(|_| begun).and_then(|reader| Snapshot::of(reader.view()).ok());
-        let Some((principal, Wish(target, command, leaves, mark))) =
-            seen.and_then(|seen| self.wish(world, role, &seen))
+        let Some((principal, PlannedCall(target, command, leaves, marker))) =
+            seen.and_then(|seen| self.plan_call(world, role, &seen))
         else {
-            return world.office_later(pause_us.clamp(100_000, 300_000), Happening::Person(who));
+            return world.office_later(pause_us.clamp(100_000, 300_000), OfficeEvent::Person(who));
         };
         let mut request = self.request(principal, target, command, world.w.true_ms());
         if request.target.id.is_empty() {
             request.target.id = case_id(&request.principal, request.request_id);
             self.people.cases.push(request.target.id.clone());
         }
-        world.note(|| {
+        world.log_office(|| {
             format!(
-                "p{who} asks {} of {} ({mark}): {:?}",
+                "p{who} asks {} of {} ({marker}): {:?}",
                 request.request_id, request.target, request.command
             )
         });
         if let Some(ledger) = &mut world.w.watch.office {
-            ledger.asked(request.request_id.as_u128(), leaves, request.target.to_string(), mark);
+            ledger.requested(request.request_id.as_u128(), leaves, request.target.to_string(), marker);
         }
         self.people.all[who].call = Some(Pending::new(request, leaves, world));
     }
 
-    fn wish(&mut self, world: &World, role: Role, seen: &Snapshot) -> Option<(Principal, Wish)> {
-        let (draw, mark) = (self.rng.gen_range(0..100), self.people.mark());
+    fn plan_call(&mut self, world: &World, role: Role, seen: &Snapshot) -> Option<(Principal, PlannedCall)> {
+        let (draw, marker) = (self.rng.gen_range(0..100), self.people.marker());
         let some_case = self.people.working.make_contiguous().choose(&mut self.rng).cloned();
         let (portal, applicant) = (region::principal("portal", "portal"), [fixtures::applicant()]);
         Some(match role {
             Role::Clerk(0) if draw < 5 => {
-                (region::principal("web", &format!("office.{OFFICE}")), sign_in(seen, mark)?)
+                (region::principal("web", &format!("office.{OFFICE}")), sign_in(seen, marker)?)
             }
             Role::Clerk(clerk) => {
-                let wish = match draw {
+                let plan_call = match draw {
                     0..12 => {
                         let draft = entity(Kind::Draft, &draft_id(OFFICE, &region::window(clerk)));
-                        let digest = hex::encode(sha256(mark.as_bytes()));
-                        let put = draft::Command::Put { text: Content(mark.into_bytes()), revision: 0 };
-                        Wish(draft, AnyCommand::Draft(put), Leaves::Draft, digest)
+                        let digest = hex::encode(sha256(marker.as_bytes()));
+                        let put = draft::Command::Put { text: Content(marker.into_bytes()), revision: 0 };
+                        PlannedCall(draft, AnyCommand::Draft(put), Trace::Draft, digest)
                     }
                     12..42 => self.at_window(seen, clerk)?,
-                    _ => self.with_case(seen, some_case.filter(|_| draw >= 52), clerk, mark)?,
+                    _ => self.with_case(seen, some_case.filter(|_| draw >= 52), clerk, marker)?,
                 };
-                (region::clerk(clerk), wish)
+                (region::clerk(clerk), plan_call)
             }
             Role::Kiosk => match draw {
-                0..15 => (region::kiosk(), self.booking(world, mark)),
+                0..15 => (region::kiosk(), self.booking(world, marker)),
                 15..35 => {
                     let (booking, _) = self.people.bookings.pop()?;
                     (
                         region::kiosk(),
-                        in_hall(queue::Command::CheckIn { booking }, Leaves::Ticket, String::new()),
+                        in_hall(queue::Command::CheckIn { booking }, Trace::Ticket, String::new()),
                     )
                 }
                 _ => {
                     let (purpose, service, category) =
                         (Purpose::Apply, SERVICES[0].to_owned(), String::new());
                     let take = queue::Command::TakeTicket { purpose, service, category };
-                    (region::kiosk(), in_hall(take, Leaves::Ticket, String::new()))
+                    (region::kiosk(), in_hall(take, Trace::Ticket, String::new()))
                 }
             },
             Role::Portal => {
-                let wish = match draw {
-                    0..30 => self.booking(world, mark),
+                let plan_call = match draw {
+                    0..30 => self.booking(world, marker),
                     // The booking stays in the list, because the visitor may come anyway.
                     30..40 => {
                         let booking = self.people.bookings.iter().rfind(|(_, by)| *by == portal)?.0.clone();
-                        in_hall(queue::Command::CancelBooking { booking }, Leaves::Nothing, mark)
+                        in_hall(queue::Command::CancelBooking { booking }, Trace::Nothing, marker)
                     }
                     40..55 => opening(Opening::new(OFFICE, SERVICES[0], applicant)),
-                    55..88 => document(&some_case?, mark),
-                    _ => step(&some_case?, Step::Withdraw { reason: mark }),
+                    55..88 => document(&some_case?, marker),
+                    _ => step(&some_case?, Step::Withdraw { reason: marker }),
                 };
-                (portal, wish)
+                (portal, plan_call)
             }
             Role::Authority => {
                 let waits = |id: &&String| state_of(seen, id) == Some(State::AtAuthority);
-                let result = Step::ReceiveResult { reference: mark, note: String::new() };
+                let result = Step::ReceiveResult { reference: marker, note: String::new() };
                 (
                     region::principal("connector", "bureau"),
                     step(self.people.working.iter().find(waits)?, result),
@@ -261,25 +256,25 @@ impl Offices {
             }
             Role::Administrator => {
                 if self.people.script.is_empty() {
-                    let next = self.tend(world, seen);
+                    let next = self.administer(world, seen);
                     self.people.script.extend(next);
                 }
                 let (target, command) = self.people.script.front()?.clone();
-                (fixtures::administrator(), Wish(target, command, Leaves::Nothing, mark))
+                (fixtures::administrator(), PlannedCall(target, command, Trace::Nothing, marker))
             }
         })
     }
 
-    fn booking(&mut self, world: &World, mark: String) -> Wish {
+    fn booking(&mut self, world: &World, marker: String) -> PlannedCall {
         let slot_ms = (world.w.true_ms() / MINUTE_MS + self.rng.gen_range(2..=SLOTS)) * MINUTE_MS;
         let (purpose, service, category) = (Purpose::Apply, SERVICES[0].to_owned(), String::new());
-        let book = queue::Command::Book { purpose, service, category, slot_ms, reference: mark.clone() };
-        in_hall(book, Leaves::Booking, mark)
+        let book = queue::Command::Book { purpose, service, category, slot_ms, reference: marker.clone() };
+        in_hall(book, Trace::Booking, marker)
     }
 
-    fn at_window(&mut self, seen: &Snapshot, clerk: usize) -> Option<Wish> {
+    fn at_window(&mut self, seen: &Snapshot, clerk: usize) -> Option<PlannedCall> {
         let (queue, window) = (seen.entity::<Queue>(OFFICE).ok()??.value, region::window(clerk));
-        let plain = |command| in_hall(command, Leaves::Nothing, String::new());
+        let plain = |command| in_hall(command, Trace::Nothing, String::new());
         let Some(visitor) = queue.at_window(&window) else {
             let opens = self.rng.gen_bool(0.1);
             return Some(plain(if opens {
@@ -295,18 +290,24 @@ impl Offices {
             }
             TicketState::Called { .. } => plain(queue::Command::Begin { ticket, window }),
             _ => {
-                let mark = ended_mark(&check::ticket_mark(&ticket));
+                let marker = ended_mark(&check::ticket_marker(&ticket));
                 in_hall(
                     queue::Command::Finish { ticket, window, outcome: VisitOutcome::Served },
-                    Leaves::Visit,
-                    mark,
+                    Trace::Visit,
+                    marker,
                 )
             }
         })
     }
 
     /// Plans the next step for a case, or opens a new case if none is given.
-    fn with_case(&mut self, seen: &Snapshot, id: Option<String>, clerk: usize, mark: String) -> Option<Wish> {
+    fn with_case(
+        &mut self,
+        seen: &Snapshot,
+        id: Option<String>,
+        clerk: usize,
+        marker: String,
+    ) -> Option<PlannedCall> {
         let Some(id) = id else {
             let mut new = Opening::new(OFFICE, SERVICES.choose(&mut self.rng)?, [fixtures::applicant()]);
             let queue = seen.entity::<Queue>(OFFICE).ok()?;
@@ -323,14 +324,14 @@ impl Offices {
                 .is_some_and(|call| call.request.target.id == id && check::accepts(&call.request))
         };
         Some(match state {
-            _ if state.takes_documents() && self.rng.gen_bool(0.4) => document(&id, mark),
+            _ if state.takes_documents() && self.rng.gen_bool(0.4) => document(&id, marker),
             State::Draft if self.people.all.iter().any(accepting) => return None,
             State::Draft => of_case(&id, case::Command::Advance { step: Step::Accept }, ACCEPTED.to_owned()),
-            State::Accepted => step(&id, Step::SendToAuthority { register_number: mark }),
+            State::Accepted => step(&id, Step::SendToAuthority { register_number: marker }),
             State::AtAuthority if self.rng.gen_bool(0.5) => return None,
-            State::AtAuthority => step(&id, Step::ReceiveResult { reference: mark, note: String::new() }),
-            State::ResultReceived => step(&id, Step::MakeReady { note: mark }),
-            State::ReadyForIssue => step(&id, Step::Issue { received_by: mark, paper_copy: false }),
+            State::AtAuthority => step(&id, Step::ReceiveResult { reference: marker, note: String::new() }),
+            State::ResultReceived => step(&id, Step::MakeReady { note: marker }),
+            State::ReadyForIssue => step(&id, Step::Issue { received_by: marker, paper_copy: false }),
             _ => {
                 self.people.working.retain(|other| *other != id);
                 return None;
@@ -340,24 +341,24 @@ impl Offices {
 
     /// Returns the administrator's next command for the office servers, if any: invite a replacement, or
     /// admit an abandoned server's unsynced work.
-    pub(super) fn tend(&mut self, world: &World, seen: &Snapshot) -> Option<(EntityRef, AnyCommand)> {
-        let useless = |machine: &Machine| {
-            machine.start_us == u64::MAX || machine.route(&world.w) == Some(Route::Fenced)
+    pub(super) fn administer(&mut self, world: &World, seen: &Snapshot) -> Option<(EntityRef, AnyCommand)> {
+        let useless = |server: &OfficeServer| {
+            server.start_us == u64::MAX || server.route(&world.w) == Some(Route::Fenced)
         };
-        let current = self.current().map(|at| &self.machines[at]);
+        let current = self.current().map(|at| &self.servers[at]);
         if current.is_none_or(useless) {
             return Some(invitation(&mut self.rng));
         }
-        let outpost = seen.entity::<Outpost>(OFFICE).ok()??.value;
-        let waits = |machine: &&Machine| {
+        let office_sync = seen.entity::<OfficeSync>(OFFICE).ok()??.value;
+        let waits = |server: &&OfficeServer| {
             let given_up =
-                outpost.machine(machine.pass.generation).is_some_and(|own| own.stage == Stage::GivenUp);
-            given_up && !machine.stolen && machine.status(&world.w).is_some_and(|status| status.untold > 0)
+                office_sync.server(server.pass.generation).is_some_and(|own| own.stage == Stage::GivenUp);
+            given_up && !server.stolen && server.status(&world.w).is_some_and(|status| status.unsynced > 0)
         };
-        let replaced = current.is_some_and(|machine| machine.pass.generation == outpost.head().generation);
+        let replaced = current.is_some_and(|server| server.pass.generation == office_sync.head().generation);
         let old =
-            self.machines.iter().find(waits).filter(|_| replaced && world.w.now >= self.people.admit_us)?;
-        Some(to_outpost(office_sync::Command::Admit { generation: old.pass.generation }))
+            self.servers.iter().find(waits).filter(|_| replaced && world.w.now >= self.people.admit_us)?;
+        Some(to_office_sync(office_sync::Command::Admit { generation: old.pass.generation }))
     }
 
     /// Updates the people's knowledge after a call has ended. `result` is `None` if the caller gave up.
@@ -382,9 +383,9 @@ impl Offices {
         match (&request.command, reply) {
             (AnyCommand::Outpost(office_sync::Command::Invite { code, .. }), _) => {
                 // A server that has not joined yet never will, and stolen servers are switched off.
-                let gone = |machine: &&mut Machine| machine.stolen || machine.invitation.is_some();
-                self.machines.iter_mut().filter(gone).for_each(Machine::switch_off);
-                self.machines.push(Machine::invited(*code, &mut self.rng));
+                let gone = |server: &&mut OfficeServer| server.stolen || server.invitation.is_some();
+                self.servers.iter_mut().filter(gone).for_each(OfficeServer::switch_off);
+                self.servers.push(OfficeServer::invited(*code, &mut self.rng));
                 self.people.admit_us = world.w.now + self.rng.gen_range(0..12_000_000);
             }
             (AnyCommand::Case(case::Command::Open(opening)), _) if opening.office == OFFICE => {
@@ -406,15 +407,15 @@ fn state_of(seen: &Snapshot, case: &str) -> Option<State> {
     Some(seen.entity::<Case>(case).ok()??.value.state())
 }
 
-fn sign_in(seen: &Snapshot, mark: String) -> Option<Wish> {
+fn sign_in(seen: &Snapshot, marker: String) -> Option<PlannedCall> {
     let target = region::account(0);
     let record = seen.entity::<Account>(&target.id).ok()??.value.head().record.as_ref()?.number;
-    let (session, address) = (mark.clone(), "192.0.2.1".to_owned());
+    let (session, address) = (marker.clone(), "192.0.2.1".to_owned());
     let sign_in = SignIn { record, session, address, idle_ms: DAY_MS, code_period: None, recovery: None };
-    Some(Wish(
+    Some(PlannedCall(
         target,
         AnyCommand::Account(account::Command::SignIn(Box::new(sign_in))),
-        Leaves::Session,
-        mark,
+        Trace::Session,
+        marker,
     ))
 }

@@ -3,9 +3,9 @@
 //! periodically.
 
 use super::{
-    Offices,
-    faults::Ambush,
-    link::{Down, Line, Up},
+    OfficeSim,
+    faults::SyncFault,
+    link::{Down, OfficeLink, Up},
     region::OFFICE,
 };
 use crate::{config::Kind, core::Core, world::World};
@@ -14,9 +14,9 @@ use okno_checks::invariants::Invariant;
 use okno_domain::{
     exchange::Content,
     level,
-    office_sync::{Pass, Verdict},
+    office_sync::{Pass, PassStatus},
 };
-use okno_runtime::office::{Ask, Now, Office, Route, Said, Status};
+use okno_runtime::office::{Now, Office, Route, Status, SyncRequest, SyncResponse};
 use okno_storage::{
     engine::{Batch, Cf, Engine, Read, Sync, Visit},
     error::StorageError,
@@ -31,7 +31,7 @@ use std::sync::{
 use uuid::Uuid;
 
 /// How long the program waits for a node's response before trying the next node, in microseconds.
-const ASK_WITHIN_US: u64 = 1_500_000;
+const SYNC_WITHIN_US: u64 = 1_500_000;
 /// The pause between sync requests of a fenced server.
 const FENCED_PAUSE_US: u64 = 400_000;
 const RESTART_US: (u64, u64) = (20_000, 1_500_000);
@@ -40,7 +40,7 @@ const RESTART_US: (u64, u64) = (20_000, 1_500_000);
 struct Disk {
     engine: MemoryEngine,
     /// The number of writes until the failure. A negative value disables it.
-    fuse: AtomicI64,
+    writes_left: AtomicI64,
 }
 
 impl Read for Disk {
@@ -57,8 +57,8 @@ impl Read for Disk {
 
 impl Engine for Disk {
     fn write(&self, batch: Batch, sync: Sync) -> Result<(), StorageError> {
-        let left = self.fuse.load(Relaxed);
-        self.fuse.store(left - i64::from(left > 0), Relaxed);
+        let left = self.writes_left.load(Relaxed);
+        self.writes_left.store(left - i64::from(left > 0), Relaxed);
         if left == 1 {
             self.engine.write(batch, Sync::No)?;
         } else if left != 0 {
@@ -78,18 +78,18 @@ impl Engine for Disk {
 
 impl Disk {
     fn new(engine: MemoryEngine) -> Arc<Self> {
-        Arc::new(Self { engine, fuse: AtomicI64::new(-1) })
+        Arc::new(Self { engine, writes_left: AtomicI64::new(-1) })
     }
 
     /// Returns the disk as it is after a crash, with a random suffix of the unsynced writes lost.
-    fn found(&self, rng: &mut ChaCha8Rng) -> Arc<Self> {
+    fn after_crash(&self, rng: &mut ChaCha8Rng) -> Arc<Self> {
         let unsynced = self.engine.unsynced();
         let keep = [0, unsynced, rng.gen_range(0..=unsynced)][rng.gen_range(0..3)];
         Self::new(self.engine.crash(keep))
     }
 }
 
-pub struct Machine {
+pub struct OfficeServer {
     disk: Arc<Disk>,
     pub pass: Pass,
     /// True if the cluster has confirmed the start recorded in `pass`, so that the next start increments the
@@ -103,20 +103,20 @@ pub struct Machine {
     pub start_us: u64,
     /// The error of the server's clock.
     pub offset_ms: i64,
-    pub line: Line,
+    pub link: OfficeLink,
     /// The node that the server currently sends requests to.
     pub node: usize,
-    /// The tag of the sync request in flight. `ask_us` is its timeout, or the time at which the next one is
+    /// The tag of the sync request in flight. `next_sync_us` is its timeout, or the time at which the next one is
     /// due.
-    asking: Option<u64>,
-    ask_us: u64,
+    in_flight: Option<u64>,
+    next_sync_us: u64,
     /// True if this server is a clone of another one's disk. Nobody works at it.
     pub stolen: bool,
     /// The fault to trigger the next time that calls wait for the office to sync.
-    pub ambush: Option<Ambush>,
+    pub sync_fault: Option<SyncFault>,
 }
 
-impl Machine {
+impl OfficeServer {
     pub fn invited(code: [u8; 32], rng: &mut ChaCha8Rng) -> Self {
         let pass =
             Pass { generation: 0, machine: rng.r#gen(), starts: 1, start: Uuid::from_u128(rng.r#gen()) };
@@ -128,18 +128,18 @@ impl Machine {
             program: None,
             start_us: 0,
             offset_ms: rng.gen_range(-900..=900),
-            line: Line::draw(rng),
+            link: OfficeLink::draw(rng),
             node: rng.gen_range(0..3),
-            asking: None,
-            ask_us: 0,
+            in_flight: None,
+            next_sync_us: 0,
             stolen: false,
-            ambush: None,
+            sync_fault: None,
         }
     }
 
     /// Returns a new server with an image of this one's current disk.
-    pub fn copy(&self, start_us: u64, rng: &mut ChaCha8Rng) -> Self {
-        let (disk, pass, confirmed) = (self.disk.found(rng), self.pass.clone(), self.confirmed);
+    pub fn clone_disk(&self, start_us: u64, rng: &mut ChaCha8Rng) -> Self {
+        let (disk, pass, confirmed) = (self.disk.after_crash(rng), self.pass.clone(), self.confirmed);
         Self {
             disk,
             pass,
@@ -156,8 +156,8 @@ impl Machine {
     }
 
     pub fn now(&self, w: &Core) -> Now {
-        let steady_ms = (w.now / 1_000).saturating_add_signed(w.together_ms);
-        Now { wall_ms: w.true_ms() + self.offset_ms, steady_ms }
+        let steady_ms = (w.now / 1_000).saturating_add_signed(w.global_jump_ms);
+        Now { wall_ms: w.true_ms() + self.offset_ms, monotonic_ms: steady_ms }
     }
 
     pub fn route(&self, w: &Core) -> Option<Route> {
@@ -169,16 +169,16 @@ impl Machine {
     }
 
     /// Makes the server crash at its nth next write. A negative number cancels this.
-    pub fn light_fuse(&self, writes: i64) {
-        self.disk.fuse.store(writes, Relaxed);
+    pub fn crash_after(&self, writes: i64) {
+        self.disk.writes_left.store(writes, Relaxed);
     }
 
     pub fn switch_off(&mut self) {
-        (self.program, self.invitation, self.asking, self.start_us) = (None, None, None, u64::MAX);
+        (self.program, self.invitation, self.in_flight, self.start_us) = (None, None, None, u64::MAX);
     }
 }
 
-impl Offices {
+impl OfficeSim {
     /// Runs a step of a server's program. Returns `None` if the program is not running or crashed during the
     /// step.
     pub(super) fn run<T>(
@@ -187,138 +187,138 @@ impl Offices {
         at: usize,
         step: impl FnOnce(&mut Office, Now) -> Result<T, StorageError>,
     ) -> Option<T> {
-        let machine = &mut self.machines[at];
-        let now = machine.now(&world.w);
-        let result = step(machine.program.as_mut()?, now);
+        let server = &mut self.servers[at];
+        let now = server.now(&world.w);
+        let result = step(server.program.as_mut()?, now);
         result.inspect_err(|error| self.failed(world, at, error)).ok()
     }
 
     fn failed(&mut self, world: &mut World, at: usize, error: &StorageError) {
-        if self.machines[at].disk.fuse.load(Relaxed) == 0 {
+        if self.servers[at].disk.writes_left.load(Relaxed) == 0 {
             world.w.count(Kind::OfficeTorn);
         } else {
             world
                 .w
                 .watch
-                .breach(Invariant::StopsWhenWrong, format!("an office's sound machine ends: {error}"));
+                .violation(Invariant::StopsWhenWrong, format!("an office's sound machine ends: {error}"));
         }
         self.crash(world, at);
     }
 
     pub(super) fn crash(&mut self, world: &mut World, at: usize) {
-        world.note(|| format!("m{at} is down"));
-        let machine = &mut self.machines[at];
-        (machine.program, machine.asking) = (None, None);
-        machine.disk = machine.disk.found(&mut self.rng);
-        machine.start_us = world.w.now + self.rng.gen_range(RESTART_US.0..=RESTART_US.1);
+        world.log_office(|| format!("m{at} is down"));
+        let server = &mut self.servers[at];
+        (server.program, server.in_flight) = (None, None);
+        server.disk = server.disk.after_crash(&mut self.rng);
+        server.start_us = world.w.now + self.rng.gen_range(RESTART_US.0..=RESTART_US.1);
         if !self.healed && self.rng.gen_bool(0.2) {
             // Crash again, possibly while recovering from the previous crash.
-            machine.light_fuse(self.rng.gen_range(1..6));
+            server.crash_after(self.rng.gen_range(1..6));
         }
         self.break_calls(at);
     }
 
     fn start(&mut self, world: &mut World, at: usize) {
-        let machine = &mut self.machines[at];
-        if std::mem::take(&mut machine.confirmed) {
-            machine.pass.starts += 1;
-            machine.pass.start = Uuid::from_u128(self.rng.r#gen());
+        let server = &mut self.servers[at];
+        if std::mem::take(&mut server.confirmed) {
+            server.pass.starts += 1;
+            server.pass.start = Uuid::from_u128(self.rng.r#gen());
         }
-        machine.start_us = world.w.now;
-        world.note(|| format!("m{at} starts as {:?}", machine.pass));
-        match Office::open(machine.disk.clone(), OFFICE, machine.pass.clone(), machine.now(&world.w)) {
-            Ok(office) => machine.program = Some(office),
+        server.start_us = world.w.now;
+        world.log_office(|| format!("m{at} starts as {:?}", server.pass));
+        match Office::open(server.disk.clone(), OFFICE, server.pass.clone(), server.now(&world.w)) {
+            Ok(office) => server.program = Some(office),
             Err(error) => self.failed(world, at, &error),
         }
     }
 
     pub(super) fn tick(&mut self, world: &mut World, at: usize) {
-        let machine = &self.machines[at];
-        if machine.program.is_none() && machine.invitation.is_none() && machine.start_us <= world.w.now {
+        let server = &self.servers[at];
+        if server.program.is_none() && server.invitation.is_none() && server.start_us <= world.w.now {
             self.start(world, at);
         }
         self.run(world, at, Office::tick);
-        let machine = &mut self.machines[at];
-        if machine.ask_us <= world.w.now {
-            machine.node += usize::from(machine.asking.is_some());
-            self.ask(world, at);
+        let server = &mut self.servers[at];
+        if server.next_sync_us <= world.w.now {
+            server.node += usize::from(server.in_flight.is_some());
+            self.send_sync(world, at);
         }
     }
 
-    fn ask(&mut self, world: &mut World, at: usize) {
-        let Machine { invitation, pass, .. } = &self.machines[at];
+    fn send_sync(&mut self, world: &mut World, at: usize) {
+        let OfficeServer { invitation, pass, .. } = &self.servers[at];
         let bytes = match *invitation {
-            Some(code) => {
-                Ask::Claim { code, pass: pass.clone(), secret: Content(vec![7; 32]) }.encode(level::OFFICES)
-            }
-            None => self.run(world, at, Office::ask),
+            Some(code) => SyncRequest::Claim { code, pass: pass.clone(), secret: Content(vec![7; 32]) }
+                .encode(level::OFFICES),
+            None => self.run(world, at, Office::next_request),
         };
         let Some(bytes) = bytes else { return };
-        let (tag, machine) = (world.w.next_id(), &mut self.machines[at]);
-        (machine.asking, machine.ask_us) = (Some(tag), world.w.now + ASK_WITHIN_US);
-        if machine.route(&world.w) == Some(Route::Wait) {
-            self.spring(at);
+        let (tag, server) = (world.w.next_id(), &mut self.servers[at]);
+        (server.in_flight, server.next_sync_us) = (Some(tag), world.w.now + SYNC_WITHIN_US);
+        if server.route(&world.w) == Some(Route::Wait) {
+            self.arm_sync_fault(at);
         }
-        let node = self.machines[at].node;
-        self.send_up(world, Some(at), node, tag, Up::Ask(bytes));
+        let node = self.servers[at].node;
+        self.send_up(world, Some(at), node, tag, Up::Sync(bytes));
     }
 
     /// Handles a response to the server's own sync request, and ignores other tags.
     pub(super) fn answered(&mut self, world: &mut World, at: usize, tag: u64, down: &Down) {
-        let machine = &mut self.machines[at];
-        if machine.asking.take_if(|asking| *asking == tag).is_none() {
+        let server = &mut self.servers[at];
+        if server.in_flight.take_if(|in_flight| *in_flight == tag).is_none() {
             return;
         }
-        let Down::Said(bytes) = down else {
-            (machine.node, machine.ask_us) = (machine.node + 1, world.w.now);
+        let Down::Synced(bytes) = down else {
+            (server.node, server.next_sync_us) = (server.node + 1, world.w.now);
             return;
         };
-        let said = match Said::decode(bytes) {
-            Ok(said) => said,
+        let response = match SyncResponse::decode(bytes) {
+            Ok(response) => response,
             Err(error) => {
-                return world.w.watch.breach(Invariant::StopsWhenWrong, format!("an answer: {error}"));
+                return world.w.watch.violation(Invariant::StopsWhenWrong, format!("an answer: {error}"));
             }
         };
-        let in_charge = said.standing.verdict == Verdict::InCharge;
-        machine.line.heard_us = world.w.now;
-        if machine.invitation.take().is_some() {
-            machine.pass.generation = said.standing.generation;
-            machine.ask_us = 0;
+        let in_charge = response.standing.verdict == PassStatus::InCharge;
+        server.link.heard_us = world.w.now;
+        if server.invitation.take().is_some() {
+            server.pass.generation = response.standing.generation;
+            server.next_sync_us = 0;
             if !in_charge {
                 // The invitation has expired.
-                machine.switch_off();
+                server.switch_off();
             }
             return;
         }
-        machine.confirmed |= in_charge;
-        world.note(|| {
-            let frame = said.frame.as_ref().map(|frame| (frame.place.index, frame.level, frame.is_news()));
-            let s = &said.standing;
+        server.confirmed |= in_charge;
+        world.log_office(|| {
+            let frame =
+                response.frame.as_ref().map(|frame| (frame.place.index, frame.level, frame.has_changes()));
+            let s = &response.standing;
             format!(
                 "m{at} hears {:?} {:?} told {:?} at {}, frame {frame:?}",
-                s.verdict, s.keeping, s.told, s.index
+                s.verdict, s.keeping, s.synced, s.index
             )
         });
-        let waited = machine.route(&world.w) == Some(Route::Wait);
-        self.run(world, at, |office, now| office.heard(said, now));
-        let machine = &mut self.machines[at];
-        if waited && !machine.stolen && machine.route(&world.w) == Some(Route::Cluster) {
-            world.w.watch.office.iter_mut().for_each(|ledger| ledger.returned(machine.pass.generation));
+        let waited = server.route(&world.w) == Some(Route::Wait);
+        self.run(world, at, |office, now| office.on_response(response, now));
+        let server = &mut self.servers[at];
+        if waited && !server.stolen && server.route(&world.w) == Some(Route::Cluster) {
+            world.w.watch.office.iter_mut().for_each(|ledger| ledger.returned(server.pass.generation));
         }
-        if world.w.trace.on() {
-            let status = machine.status(&world.w);
-            world.note(|| format!("m{at} is {status:?}"));
+        if world.w.trace.is_enabled() {
+            let status = server.status(&world.w);
+            world.log_office(|| format!("m{at} is {status:?}"));
         }
-        if machine.route(&world.w) == Some(Route::Fenced) {
+        if server.route(&world.w) == Some(Route::Fenced) {
             if !self.may_fence {
                 world
                     .w
                     .watch
-                    .breach(Invariant::OfficeReturns, "the office's only machine is fenced".to_owned());
+                    .violation(Invariant::OfficeReturns, "the office's only machine is fenced".to_owned());
             }
-            machine.ask_us = world.w.now + FENCED_PAUSE_US;
+            server.next_sync_us = world.w.now + FENCED_PAUSE_US;
         } else {
-            self.ask(world, at);
+            self.send_sync(world, at);
         }
     }
 }

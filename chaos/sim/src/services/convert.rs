@@ -2,7 +2,7 @@
 
 use crate::clients::translate;
 use okno_checks::{
-    exchange::{self, Asked},
+    exchange::{self, RequestStatus},
     hall,
 };
 use okno_domain::{
@@ -17,22 +17,28 @@ pub(super) fn token(token: channel::Token) -> exchange::Token {
 
 const ANSWERS_AT_ONCE: &str = "the simulator's outside systems answer at once";
 
-pub(super) fn said(verdict: &channel::Verdict) -> exchange::Verdict {
-    let said = match &verdict.said {
-        channel::Said::Complete { body, .. } => {
-            exchange::Said::Complete(body.as_ref().map(|body| body.sha256()))
+pub(super) fn to_verdict(verdict: &channel::Verdict) -> exchange::Verdict {
+    let to_verdict = match &verdict.said {
+        channel::VerdictKind::Complete { body, .. } => {
+            exchange::Reported::Complete(body.as_ref().map(|body| body.sha256()))
         }
-        channel::Said::Reject { body, .. } => exchange::Said::Reject(body.as_ref().map(|body| body.sha256())),
-        channel::Said::Fail { body, .. } => exchange::Said::Fail(body.as_ref().map(|body| body.sha256())),
-        channel::Said::Progress { .. } => exchange::Said::Progress,
-        channel::Said::Ask { requests } => exchange::Said::Ask(requests.iter().map(wanted).collect()),
-        channel::Said::Await | channel::Said::Postpone(_) => panic!("{ANSWERS_AT_ONCE}"),
+        channel::VerdictKind::Reject { body, .. } => {
+            exchange::Reported::Reject(body.as_ref().map(|body| body.sha256()))
+        }
+        channel::VerdictKind::Fail { body, .. } => {
+            exchange::Reported::Fail(body.as_ref().map(|body| body.sha256()))
+        }
+        channel::VerdictKind::Progress { .. } => exchange::Reported::Progress,
+        channel::VerdictKind::Ask { requests } => {
+            exchange::Reported::Ask(requests.iter().map(nested_request).collect())
+        }
+        channel::VerdictKind::Await | channel::VerdictKind::Postpone(_) => panic!("{ANSWERS_AT_ONCE}"),
     };
-    exchange::Verdict { id: verdict.id.clone(), token: token(verdict.token), said }
+    exchange::Verdict { id: verdict.id.clone(), token: token(verdict.token), reported: to_verdict }
 }
 
-pub(super) fn wanted(request: &channel::SubAsk) -> exchange::Wanted {
-    exchange::Wanted {
+pub(super) fn nested_request(request: &channel::NewSubRequest) -> exchange::SubSpec {
+    exchange::SubSpec {
         channel: request.channel.clone(),
         body: request.body.sha256(),
         expires_ms: request.expires_ms.map(i64::from),
@@ -59,13 +65,13 @@ pub(super) fn message(own: &channel::Outgoing) -> exchange::Message {
         expires_ms: own.expires_ms,
         subs: own.subs.iter().map(sub).collect(),
         stand: match &own.state {
-            MessageState::Ready => exchange::Stand::Ready,
-            MessageState::Delayed { .. } => exchange::Stand::Delayed,
+            MessageState::Ready => exchange::MsgStatus::Ready,
+            MessageState::Delayed { .. } => exchange::MsgStatus::Delayed,
             MessageState::Out { token: of, connector, .. } => {
-                exchange::Stand::Out { token: token(*of), connector: connector.clone() }
+                exchange::MsgStatus::Out { token: token(*of), connector: connector.clone() }
             }
-            MessageState::Asking => exchange::Stand::Asking,
-            MessageState::Dead { .. } => exchange::Stand::Dead,
+            MessageState::Asking => exchange::MsgStatus::Asking,
+            MessageState::Dead { .. } => exchange::MsgStatus::Dead,
             MessageState::Awaiting { .. } => panic!("{ANSWERS_AT_ONCE}"),
         },
     }
@@ -86,11 +92,11 @@ pub(super) const fn channel_move(what: channel::Move) -> exchange::Move {
     }
 }
 
-pub(super) fn asked(state: &ExchangeState) -> Asked {
+pub(super) fn request_state(state: &ExchangeState) -> RequestStatus {
     match state {
-        ExchangeState::Planned => Asked::Planned,
-        ExchangeState::Sent { .. } => Asked::Sent,
-        ExchangeState::Closed { outcome, .. } => Asked::Closed(outcome.name().to_owned()),
+        ExchangeState::Planned => RequestStatus::Planned,
+        ExchangeState::Sent { .. } => RequestStatus::Sent,
+        ExchangeState::Closed { outcome, .. } => RequestStatus::Closed(outcome.name().to_owned()),
     }
 }
 
@@ -104,11 +110,11 @@ pub(super) fn ticket(own: &queue::Ticket) -> hall::Ticket {
         revision: own.revision,
         outside: own.outside.as_ref().map(|own| (own.system.clone(), own.number.clone())),
         stand: match &own.state {
-            TicketState::Waiting => hall::Stand::Waiting,
-            TicketState::Called { window, .. } => hall::Stand::Called(window.clone()),
-            TicketState::InService { window, .. } => hall::Stand::InService(window.clone()),
-            TicketState::PutOff { until_ms } => hall::Stand::PutOff { until_ms: *until_ms },
-            TicketState::Finished { .. } | TicketState::Closed { .. } => hall::Stand::Ended,
+            TicketState::Waiting => hall::TicketStatus::Waiting,
+            TicketState::Called { window, .. } => hall::TicketStatus::Called(window.clone()),
+            TicketState::InService { window, .. } => hall::TicketStatus::InService(window.clone()),
+            TicketState::PutOff { until_ms } => hall::TicketStatus::PutOff { until_ms: *until_ms },
+            TicketState::Finished { .. } | TicketState::Closed { .. } => hall::TicketStatus::Ended,
         },
     }
 }
@@ -133,7 +139,7 @@ pub(super) const fn hall_move(what: queue::Move) -> hall::Move {
     }
 }
 
-pub(super) fn window(desk: &queue::Desk) -> hall::Window {
+pub(super) fn window(desk: &queue::WindowRecord) -> hall::Window {
     hall::Window {
         number: desk.window.clone(),
         unattended: desk.unattended.map(|left| hall::Unattended { until_ms: left.until_ms, over: left.over }),
@@ -147,10 +153,10 @@ pub(super) fn slot(booking: &queue::Booking) -> hall::Slot {
         service: booking.service.clone(),
         slot_ms: booking.slot_ms,
         stand: match &booking.state {
-            BookingState::Booked => hall::SlotStand::Booked,
-            BookingState::Cancelled { .. } => hall::SlotStand::Cancelled,
-            BookingState::Came { ticket, .. } => hall::SlotStand::Came(translate::ticket_name(ticket)),
-            BookingState::Lapsed { .. } => hall::SlotStand::Lapsed,
+            BookingState::Booked => hall::SlotStatus::Booked,
+            BookingState::Cancelled { .. } => hall::SlotStatus::Cancelled,
+            BookingState::Came { ticket, .. } => hall::SlotStatus::Came(translate::ticket_name(ticket)),
+            BookingState::Lapsed { .. } => hall::SlotStatus::Lapsed,
         },
     }
 }

@@ -117,7 +117,7 @@ impl Desk {
                 Due::Arrives(client, attempt, request) => {
                     let result = desk.answer(&request, wall_ms);
                     if !desk.random.percent(5) {
-                        let event = Event::Answer { attempt, result, leader_hint: Some(1) };
+                        let event = Event::Response { attempt, result, leader_hint: Some(1) };
                         due.insert((at + desk.delay(), nth), Due::Client(client, event));
                     }
                     nth += 1;
@@ -131,7 +131,7 @@ impl Desk {
                     } else {
                         Ok(from.seen(&subject))
                     };
-                    let event = Event::Seen { attempt, result, leader_hint: Some(1) };
+                    let event = Event::ReadResponse { attempt, result, leader_hint: Some(1) };
                     due.insert((at + desk.delay(), nth), Due::Client(client, event));
                     nth += 1;
                     continue;
@@ -160,7 +160,9 @@ impl Desk {
                             .expect("a read is an operation");
                         due.insert((at + desk.delay(), nth), Due::Reads(client, attempt, subject));
                     }
-                    Action::Tell { .. } | Action::Pass { .. } => unreachable!("officers do neither"),
+                    Action::Notify { .. } | Action::AdvanceClocks { .. } => {
+                        unreachable!("officers do neither")
+                    }
                 }
             }
         }

@@ -19,18 +19,18 @@ pub use ready::election_timeout;
 pub use recover::{RecoverError, recover};
 
 use super::{
-    change::{Changing, Known, Reaching},
-    check::{self, Facts, Verdict},
+    change::{ConfigEntry, PeerInfo, PendingChange},
+    check::{self, CheckResult, LocalState},
     event::{Effects, Event, Quarantine},
-    log_view::{LogView, Unreadable},
+    log_view::{LogReadError, LogView},
     proposals::Proposals,
     reads::Reads,
-    snapshots::{Copies, Copying},
+    snapshots::{SnapshotSource, SnapshotState},
     transfer::Transfer,
 };
 use crate::{
     api::{NodeId, Role, RoleState},
-    settings::{APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, BACKLOG_MAX, CAUGHT_UP, ClusterSettings},
+    settings::{APPEND_BYTES_MAX, APPENDS_IN_FLIGHT_MAX, BACKLOG_MAX, CAUGHT_UP_LAG_MAX, ClusterSettings},
     status::{ChangeError, TransferError},
 };
 use okno_storage::{
@@ -66,7 +66,7 @@ pub struct Start {
     /// A value unique to this start of the node. It is part of every ReadIndex context.
     pub boot: u64,
     /// Set when raft could not read the log, just before it panics.
-    pub unreadable: Unreadable,
+    pub unreadable: LogReadError,
 }
 
 /// The settings a driver needs, in ticks and milliseconds.
@@ -91,14 +91,14 @@ impl From<&ClusterSettings> for Timing {
             election_ticks: (min, s.raft.ticks(s.raft.election_max).max(min + 1)),
             transfer_park_ms: ms(s.transfer_park),
             read_round_ms: ms(s.read_round),
-            caught_up: CAUGHT_UP,
+            caught_up: CAUGHT_UP_LAG_MAX,
             seed: s.seed,
         }
     }
 }
 
 /// An append in flight.
-struct Waiting {
+struct PendingAppend {
     /// Raft's `Ready` for this append, or `None` if only the commit index is being written.
     ready: Option<Ready>,
     sequence: u64,
@@ -115,15 +115,15 @@ pub struct Driver {
     pub(super) id: NodeId,
     /// The members in raft's configuration, with their addresses, and the removed ids.
     pub(super) table: Arc<MemberTable>,
-    pub(super) known: Known,
-    pub(super) changing: Option<Changing>,
+    pub(super) peer_info: PeerInfo,
+    pub(super) changing: Option<PendingChange>,
     /// The (index, term) of the last configuration entry that took effect on this node.
     pub(super) configured: (u64, u64),
     /// This node's own removal, held back until others know that it is committed.
-    pub(super) leaving: Option<Reaching>,
+    pub(super) leaving: Option<ConfigEntry>,
     /// The highest commit index received from a leader since this process started.
-    pub(super) told_commit: u64,
-    pub(super) copying: Copying,
+    pub(super) leader_commit: u64,
+    pub(super) snapshots: SnapshotState,
     log: LogStore,
     timing: Timing,
     pub(super) now_ms: u64,
@@ -134,15 +134,15 @@ pub struct Driver {
     /// The current term and its election timeout in ticks, cached to avoid drawing it after every call into
     /// raft.
     election: (u64, usize),
-    waiting: Option<Waiting>,
+    waiting: Option<PendingAppend>,
     queue: VecDeque<Event>,
     sequence: u64,
     /// Raft's hard state as it is on disk, or about to be.
     saved: HardState,
     /// The (term, index) of the last synced entry. The next field is the value recorded in `identity`.
     synced: (u64, u64),
-    synced_noted: (u64, u64),
-    synced_noted_at_ms: u64,
+    synced_recorded: (u64, u64),
+    synced_recorded_at_ms: u64,
     applied: u64,
     watermark: u64,
     /// The term this node leads in, and the index of that term's first entry.
@@ -150,7 +150,7 @@ pub struct Driver {
     /// The time at which this node last became leader.
     pub(super) led_since_ms: u64,
     /// The term in which the founding commit was last requested.
-    found_asked: u64,
+    found_requested: u64,
     /// True if raft dropped the proposed founding commit, so that the next tick requests it again.
     found_dropped: bool,
     role: RoleState,
@@ -186,12 +186,12 @@ impl Driver {
             batch_append: false,
             ..Config::default()
         };
-        let copies = Copies::default();
+        let snapshot_source = SnapshotSource::default();
         let view = LogView::new(
             start.log.clone(),
             start.hard_state,
             start.conf_state,
-            copies.clone(),
+            snapshot_source.clone(),
             start.unreadable,
         );
         let node = RawNode::new(&config, view, logger)?;
@@ -202,12 +202,12 @@ impl Driver {
             node,
             id: start.id,
             table: Arc::new(start.table),
-            known: Known::default(),
+            peer_info: PeerInfo::default(),
             changing: None,
             configured: (0, 0),
             leaving: None,
-            told_commit: 0,
-            copying: Copying::new(copies),
+            leader_commit: 0,
+            snapshots: SnapshotState::new(snapshot_source),
             log: start.log,
             timing,
             now_ms: 0,
@@ -222,13 +222,13 @@ impl Driver {
             // Treat the commit index as unsaved: it may have come from an apply batch, which is not synced.
             saved: HardState { commit: 0, ..start.hard_state },
             synced: (last_term, last_index),
-            synced_noted: start.synced,
-            synced_noted_at_ms: 0,
+            synced_recorded: start.synced,
+            synced_recorded_at_ms: 0,
             applied: start.applied,
             watermark: start.applied,
             leading: None,
             led_since_ms: 0,
-            found_asked: 0,
+            found_requested: 0,
             found_dropped: false,
             proposals: Proposals::default(),
             reads: Reads::new(start.id, start.boot),
@@ -247,17 +247,17 @@ impl Driver {
                 Event::Persisted(sequence) => self.persisted(sequence, &mut fx),
                 Event::Close => self.close(&mut fx),
                 event if self.waiting.is_some() && !self.closed => self.queue.push_back(event),
-                event => self.take(event, &mut fx),
+                event => self.handle(event, &mut fx),
             }
         }
         while self.waiting.is_none() && !self.closed {
             while let Some(event) = self.queue.pop_front() {
-                self.take(event, &mut fx);
+                self.handle(event, &mut fx);
             }
             self.leave_if_known(&mut fx);
             self.flush(&mut fx);
             self.close_lanes(&mut fx);
-            self.ask_reads(&mut fx);
+            self.start_read_round(&mut fx);
             self.observe(&mut fx);
             if !self.node.has_ready() {
                 break;
@@ -265,7 +265,7 @@ impl Driver {
             self.handle_ready(&mut fx);
         }
         if !self.closed {
-            self.look_at_copies(&mut fx);
+            self.poll_snapshots(&mut fx);
         }
         if !fx.messages.is_empty() {
             ready::drop_superseded(&mut fx.messages);
@@ -273,9 +273,9 @@ impl Driver {
         fx
     }
 
-    fn take(&mut self, event: Event, fx: &mut Effects) {
+    fn handle(&mut self, event: Event, fx: &mut Effects) {
         if self.closed {
-            return self.take_closed(event, fx);
+            return self.handle_closed(event, fx);
         }
         match event {
             Event::Tick => self.tick(fx),
@@ -299,11 +299,13 @@ impl Driver {
             }
             Event::Change { ticket, change, dry_run } => self.change(ticket, &change, dry_run, fx),
             Event::Configuration(entry) => self.configure(*entry, fx),
-            Event::Known(known) => self.known = *known,
-            Event::Copied(copy) => self.copied(copy),
-            Event::Sent { to, installed } => self.sent(to, installed, fx),
-            Event::Received { from, message, copy } => self.received(from, *message, copy, fx),
-            Event::NotNeeded { from, message } => self.not_needed(from, *message, fx),
+            Event::PeerInfo(peer_info) => self.peer_info = *peer_info,
+            Event::SnapshotTaken(snapshot) => self.on_snapshot_taken(snapshot),
+            Event::SnapshotSent { to, installed } => self.on_snapshot_sent(to, installed, fx),
+            Event::SnapshotReceived { from, message, snapshot } => {
+                self.on_snapshot_received(from, *message, snapshot, fx)
+            }
+            Event::SnapshotNotNeeded { from, message } => self.on_snapshot_not_needed(from, *message, fx),
             Event::Installed { table } => self.table = table,
             Event::Transfer { ticket, to } => self.begin_transfer(ticket, to, fx),
             Event::Found { term, data } => {
@@ -313,7 +315,7 @@ impl Driver {
                     self.found_dropped = true;
                 }
             }
-            Event::Own { term, data } => {
+            Event::InternalCommit { term, data } => {
                 let leads = self.leading.is_some_and(|(t, _)| t == term) && self.founded;
                 if leads && !self.intake_stopped && !self.backlogged() {
                     // Raft may drop it, for example during a transfer. Its source retries.
@@ -330,25 +332,26 @@ impl Driver {
 
     fn tick(&mut self, fx: &mut Effects) {
         if std::mem::take(&mut self.found_dropped) {
-            self.found_asked = 0;
+            self.found_requested = 0;
         }
         if self.pinned {
             self.node.tick();
             self.after_raft(fx);
         }
         self.promote(fx);
-        self.move_told(fx);
+        self.propose_new_addresses(fx);
         self.expire_change(fx);
         self.expire_transfer(fx);
         self.expire_reads(fx);
-        if self.synced != self.synced_noted && self.now_ms >= self.synced_noted_at_ms + SYNCED_EVERY_MS {
-            self.note_synced(fx);
+        if self.synced != self.synced_recorded && self.now_ms >= self.synced_recorded_at_ms + SYNCED_EVERY_MS
+        {
+            self.record_synced(fx);
         }
     }
 
-    fn note_synced(&mut self, fx: &mut Effects) {
-        self.synced_noted = self.synced;
-        self.synced_noted_at_ms = self.now_ms;
+    fn record_synced(&mut self, fx: &mut Effects) {
+        self.synced_recorded = self.synced;
+        self.synced_recorded_at_ms = self.now_ms;
         fx.synced = Some(self.synced);
     }
 
@@ -356,7 +359,7 @@ impl Driver {
         if self.closed {
             return;
         }
-        let facts = Facts {
+        let local = LocalState {
             own: self.id,
             term: self.node.raft.term,
             last_index: self.node.raft.raft_log.last_index(),
@@ -364,19 +367,19 @@ impl Driver {
             admitted: self.admits(from),
             backlog: self.backlogged(),
         };
-        match check::check(from, &message, facts) {
-            Verdict::Step => {
-                let (term, told) = (message.term, says_commit(&message).then_some(message.commit));
+        match check::check(from, &message, local) {
+            CheckResult::Step => {
+                let (term, commit) = (message.term, carries_commit(&message).then_some(message.commit));
                 // `step` fails only for dropped proposals and responses from unknown nodes. Both can be
                 // ignored.
                 let _ = self.node.step(message);
                 if term == self.node.raft.term {
-                    self.told_commit = self.told_commit.max(told.unwrap_or(0));
+                    self.leader_commit = self.leader_commit.max(commit.unwrap_or(0));
                 }
                 self.after_raft(fx);
             }
-            Verdict::Drop(_) => fx.refused += 1,
-            Verdict::Quarantine(why) => self.quarantine(why, fx),
+            CheckResult::Drop(_) => fx.refused += 1,
+            CheckResult::Quarantine(why) => self.quarantine(why, fx),
         }
     }
 
@@ -389,8 +392,8 @@ impl Driver {
     /// Returns true if messages from this node are accepted. Members are, and so are nodes that completed a
     /// handshake, since new members may not be in the local table yet. Removed and barred nodes are not.
     pub(super) fn admits(&self, from: NodeId) -> bool {
-        let known = self.table.get(from).is_some() || self.known.admitted.contains(&from);
-        known && !self.table.is_removed(from) && !self.known.barred.contains(&from)
+        let peer_info = self.table.get(from).is_some() || self.peer_info.admitted.contains(&from);
+        peer_info && !self.table.is_removed(from) && !self.peer_info.barred.contains(&from)
     }
 
     pub(super) fn is_founded(&self) -> bool {
@@ -422,26 +425,26 @@ impl Driver {
         self.close_lanes(fx);
         self.close_reads(fx);
         self.close_change(fx);
-        self.close_copies(fx);
+        self.close_snapshots(fx);
         if let Some(t) = self.transfer.take() {
             fx.transfers.push((t.ticket, Err(TransferError::Closed)));
         }
-        self.note_synced(fx);
+        self.record_synced(fx);
         self.role = RoleState { term: self.node.raft.term, role: Role::Follower { leader: None } };
         fx.role = Some(self.role);
         for event in std::mem::take(&mut self.queue) {
-            self.take_closed(event, fx);
+            self.handle_closed(event, fx);
         }
     }
 
-    fn take_closed(&mut self, event: Event, fx: &mut Effects) {
+    fn handle_closed(&mut self, event: Event, fx: &mut Effects) {
         match event {
             Event::Propose(proposals) => self.refuse_closed(proposals, fx),
             Event::CloseLane(lane) => fx.closed_lanes.push((lane, 0)),
             Event::Read(request) => fx.reads_failed.push((request, crate::api::ReadError::Closed)),
             Event::Transfer { ticket, .. } => fx.transfers.push((ticket, Err(TransferError::Closed))),
             Event::Change { ticket, .. } => fx.changes.push((ticket, Err(ChangeError::Closed))),
-            Event::Received { copy, .. } => fx.discard.push(copy),
+            Event::SnapshotReceived { snapshot, .. } => fx.discard.push(snapshot),
             _ => {}
         }
     }
@@ -504,6 +507,6 @@ impl Driver {
 
 /// Returns true if the message carries a leader's commit index. The leader has persisted committed membership
 /// changes before sending it.
-fn says_commit(message: &Message) -> bool {
+fn carries_commit(message: &Message) -> bool {
     matches!(message.get_msg_type(), MessageType::MsgAppend | MessageType::MsgHeartbeat)
 }

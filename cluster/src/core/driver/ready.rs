@@ -1,7 +1,7 @@
 //! The driver's output half. It turns raft's `Ready` into ordered effects and tracks the resulting role
 //! changes.
 
-use super::{Driver, Waiting};
+use super::{Driver, PendingAppend};
 use crate::{
     api::{NodeId, Role, RoleState},
     core::{
@@ -30,16 +30,16 @@ impl Driver {
             self.read_confirmed(&state.request_ctx, state.index, fx);
         }
         let committed = ready.take_committed_entries();
-        self.commit_handed_out(committed.last(), fx);
+        self.raise_watermark(committed.last(), fx);
         let members_change = committed.iter().any(changes_members);
         let voted = (self.node.raft.term, self.node.raft.vote) != (self.saved.term, self.saved.vote);
         let entries: Vec<_> = ready.take_entries().into_iter().map(log_view::to_log).collect();
         let mut messages = ready.take_messages();
         let mut after = ready.take_persisted_messages();
-        let install = match (snapshot, self.copying.incoming.take()) {
+        let install = match (snapshot, self.snapshots.incoming.take()) {
             (Some((_, index)), Some(copy)) => {
                 let raft = &self.node.raft;
-                Some(Install { copy, index, vote: (raft.term, raft.vote) })
+                Some(Install { snapshot: copy, index, vote: (raft.term, raft.vote) })
             }
             (None, None) => None,
             // Raft dropped a snapshot that it had accepted.
@@ -67,15 +67,16 @@ impl Driver {
         }
         let last = entries.last().map(|e| (e.term, e.index)).or(snapshot);
         // Installing a snapshot writes its own watermark and leaves no tail to truncate.
-        let lower = entries.first().filter(|_| install.is_none()).and_then(|e| self.lowered(e.index));
+        let lower =
+            entries.first().filter(|_| install.is_none()).and_then(|e| self.lowered_watermark(e.index));
         if let Some(mark) = lower {
-            self.synced_noted = mark;
+            self.synced_recorded = mark;
             self.synced = self.synced.min(mark);
         }
         self.sequence += 1;
         let sequence = self.sequence;
         let installs = install.map(|i| i.index);
-        self.waiting = Some(Waiting { ready: Some(ready), sequence, after, last, installs });
+        self.waiting = Some(PendingAppend { ready: Some(ready), sequence, after, last, installs });
         let hard_state = self.unsaved();
         fx.persist = Some(Persist { sequence, install, lower, hard_state, voted, entries });
     }
@@ -89,7 +90,7 @@ impl Driver {
 
     /// Returns the synced watermark that `identity` must hold before the tail from `first` on is truncated,
     /// or `None` if it need not change.
-    fn lowered(&self, first: u64) -> Option<(u64, u64)> {
+    fn lowered_watermark(&self, first: u64) -> Option<(u64, u64)> {
         if first > self.log.last_index() {
             return None;
         }
@@ -98,7 +99,7 @@ impl Driver {
         // anyway.
         let term = self.log.term(before).ok().flatten().unwrap_or(0);
         let mark = (term, before);
-        (mark < self.synced_noted).then_some(mark)
+        (mark < self.synced_recorded).then_some(mark)
     }
 
     pub(super) fn persisted(&mut self, sequence: u64, fx: &mut Effects) {
@@ -121,7 +122,7 @@ impl Driver {
         };
         // The snapshot has replaced log and state. Its index counts as applied, so apply skips the earlier
         // entries.
-        self.synced_noted = self.synced;
+        self.synced_recorded = self.synced;
         self.watermark = self.watermark.max(index);
         fx.watermark = Some(self.watermark);
         self.founded = true;
@@ -139,13 +140,14 @@ impl Driver {
         let mut light = self.node.advance_append(ready);
         let mut messages = light.take_messages();
         let committed = light.take_committed_entries();
-        self.commit_handed_out(committed.last(), fx);
+        self.raise_watermark(committed.last(), fx);
         if !committed.iter().any(changes_members) {
             return fx.messages.append(&mut messages);
         }
         self.sequence += 1;
         let sequence = self.sequence;
-        self.waiting = Some(Waiting { ready: None, sequence, after: messages, last: None, installs: None });
+        self.waiting =
+            Some(PendingAppend { ready: None, sequence, after: messages, last: None, installs: None });
         let hard_state = self.unsaved();
         fx.persist = Some(Persist {
             sequence,
@@ -157,7 +159,7 @@ impl Driver {
         });
     }
 
-    fn commit_handed_out(&mut self, last: Option<&Entry>, fx: &mut Effects) {
+    fn raise_watermark(&mut self, last: Option<&Entry>, fx: &mut Effects) {
         if let Some(entry) = last {
             debug_assert!(entry.index > self.watermark, "the watermark only rises");
             self.watermark = entry.index;
@@ -206,9 +208,9 @@ impl Driver {
         if let Some((term, first)) = self.leading
             && !self.founded
             && self.applied >= first
-            && self.found_asked < term
+            && self.found_requested < term
         {
-            self.found_asked = term;
+            self.found_requested = term;
             fx.found = Some(term);
         }
     }

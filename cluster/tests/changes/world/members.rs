@@ -6,8 +6,8 @@ use okno_cluster::{
     api::NodeId,
     core::{
         change::Configured,
-        moved::Moved,
-        steps::{self, Reached},
+        moved::AddressOverrides,
+        steps::{self, ReachedChange},
     },
 };
 use okno_storage::log::{LogEntry, LogStore};
@@ -17,13 +17,13 @@ impl World {
     /// Applies a membership change that raft has adopted.
     pub(super) fn configured(&mut self, id: NodeId, configured: Configured) {
         let Some(live) = self.live_mut(id).filter(|live| !live.closed) else { return };
-        let of = |(_, r): &mut (LogEntry, Reached)| r.index == configured.index;
+        let of = |(_, r): &mut (LogEntry, ReachedChange)| r.index == configured.index;
         let Some((entry, reached)) = live.reached.take_if(of) else { return };
         let watermark = live.watermark;
         let led_to = Some((&reached.change, configured.conf_state));
         let slice = steps::apply_configuration(&mut live.state, &entry, watermark, led_to);
         self.changes += 1;
-        self.say(format_args!("n{id} applies {}: {}", reached.index, show_table(&reached.table)));
+        self.log_line(format_args!("n{id} applies {}: {}", reached.index, show_table(&reached.table)));
         self.applied(id, &slice.expect("applies"));
         if reached.table.is_removed(id) {
             self.close(id, "removed");
@@ -39,12 +39,12 @@ impl World {
     }
 
     /// Gives a stopped node the members' new addresses.
-    pub fn tell_moved(&mut self, id: NodeId, addresses: BTreeMap<NodeId, String>) {
+    pub fn set_overrides(&mut self, id: NodeId, addresses: BTreeMap<NodeId, String>) {
         let n = self.nodes.get_mut(&id).expect("known");
         let engine = n.disk.database("db").expect("no copy was installed");
         let log = LogStore::open(Arc::new(engine)).expect("memory");
         let last = log.last_index();
         let since = (log.term(last).expect("memory").unwrap_or_default(), last);
-        n.moved = Moved { since, addresses };
+        n.moved = AddressOverrides { since, addresses };
     }
 }

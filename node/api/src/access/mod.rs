@@ -107,17 +107,18 @@ use Kind::{Admin, Auditor, Board, Connector, Kiosk, Operator, Partner, Peer, Por
 /// The kinds of ordinary clients.
 const CLIENTS: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin];
 /// The kinds in [`CLIENTS`], plus a web server that calls for a user who has not signed in.
-const ANYBODY: &[Kind] = &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Web];
+const CLIENTS_AND_WEB: &[Kind] =
+    &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Web];
 /// The kinds that may read public information: ordinary clients and a call centre.
-const INFORMED: &[Kind] =
+const PUBLIC_READERS: &[Kind] =
     &[Operator, Workstation, Kiosk, Board, Connector, Portal, Auditor, Admin, Kind::Telephone];
 /// The kinds that may read reports. The report service restricts which data each caller sees.
-const REPORTS: &[Kind] = &[Operator, Auditor, Admin, Partner];
+const REPORT_READERS: &[Kind] = &[Operator, Auditor, Admin, Partner];
 /// The kinds that work at a service window.
 const WINDOW: &[Kind] = &[Operator, Workstation];
 
 /// The rules of the methods that send no domain command.
-const OTHERS: &[Rule] = &[
+const NON_COMMAND_RULES: &[Rule] = &[
     personal(rule("/okno.v1.CaseService/GetCase", &[Operator, Portal, Connector, Auditor, Admin])),
     personal(rule("/okno.v1.CaseService/ListCases", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.CaseService/GetCaseHistory", &[Operator, Portal, Connector, Auditor, Admin])),
@@ -144,11 +145,11 @@ const OTHERS: &[Rule] = &[
     )),
     // A portal receives only its own bookings.
     stream(rule("/okno.v1.QueueService/WatchQueue", &[Operator, Connector, Portal, Auditor, Admin])),
-    rule("/okno.v1.CatalogueService/GetService", INFORMED),
-    rule("/okno.v1.CatalogueService/ListServices", INFORMED),
+    rule("/okno.v1.CatalogueService/GetService", PUBLIC_READERS),
+    rule("/okno.v1.CatalogueService/ListServices", PUBLIC_READERS),
     rule("/okno.v1.CatalogueService/GetCalendar", CLIENTS),
-    rule("/okno.v1.DirectoryService/GetOffice", INFORMED),
-    rule("/okno.v1.DirectoryService/ListOffices", INFORMED),
+    rule("/okno.v1.DirectoryService/GetOffice", PUBLIC_READERS),
+    rule("/okno.v1.DirectoryService/ListOffices", PUBLIC_READERS),
     rule("/okno.v1.DirectoryService/ListWindows", CLIENTS),
     rule("/okno.v1.TroubleService/ListSigns", &[Operator, Auditor, Admin]),
     rule("/okno.v1.DirectoryService/GetPerson", &[Operator, Auditor, Admin]),
@@ -201,20 +202,20 @@ const OTHERS: &[Rule] = &[
     personal(rule("/okno.v1.ChannelService/ListDeadLetters", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.ChannelService/ListParkedLetters", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.ChannelService/GetChannelBody", &[Operator, Auditor, Admin])),
-    rule("/okno.v1.RegisterService/ListRegisters", ANYBODY),
-    rule("/okno.v1.RegisterService/ListPublicEntries", ANYBODY),
+    rule("/okno.v1.RegisterService/ListRegisters", CLIENTS_AND_WEB),
+    rule("/okno.v1.RegisterService/ListPublicEntries", CLIENTS_AND_WEB),
     personal(rule("/okno.v1.RegisterService/ListRegisterEntries", &[Operator, Connector, Auditor, Admin])),
     personal(rule("/okno.v1.RegisterService/GetRegisterEntry", &[Operator, Connector, Auditor, Admin])),
     personal(rule("/okno.v1.ComplaintService/GetComplaint", &[Operator, Auditor, Admin])),
     personal(rule("/okno.v1.ComplaintService/ListComplaints", &[Operator, Auditor, Admin])),
     rule("/okno.v1.ComplaintService/GetComplaintCounts", &[Operator, Connector, Auditor, Admin]),
     personal(rule("/okno.v1.CorrespondenceService/ListWaitingRequests", &[Operator, Auditor, Admin])),
-    rule("/okno.v1.GuideService/GetGuide", INFORMED),
-    rule("/okno.v1.GuideService/ListGuides", INFORMED),
-    rule("/okno.v1.ReportService/ListReports", REPORTS),
-    rule("/okno.v1.ReportService/GetReport", REPORTS),
-    rule("/okno.v1.ReportService/GetReportFile", REPORTS),
-    rule("/okno.v1.ReportService/ListReportFacts", REPORTS),
+    rule("/okno.v1.GuideService/GetGuide", PUBLIC_READERS),
+    rule("/okno.v1.GuideService/ListGuides", PUBLIC_READERS),
+    rule("/okno.v1.ReportService/ListReports", REPORT_READERS),
+    rule("/okno.v1.ReportService/GetReport", REPORT_READERS),
+    rule("/okno.v1.ReportService/GetReportFile", REPORT_READERS),
+    rule("/okno.v1.ReportService/ListReportFacts", REPORT_READERS),
     rule("/okno.v1.ReportService/ListReportSettings", &[Operator, Auditor, Admin]),
     rule("/okno.v1.ReportService/CheckFigures", &[Auditor, Admin]),
     rule("/okno.v1.ReportService/ListJournalLines", &[Auditor, Admin]),
@@ -298,7 +299,8 @@ fn commands() -> impl Iterator<Item = Rule> {
 }
 
 /// The access rules of all methods. A method that is not listed is denied to everyone.
-pub static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| commands().chain(OTHERS.iter().copied()).collect());
+pub static RULES: LazyLock<Vec<Rule>> =
+    LazyLock::new(|| commands().chain(NON_COMMAND_RULES.iter().copied()).collect());
 
 static BY_METHOD: LazyLock<HashMap<&'static str, usize>> =
     LazyLock::new(|| RULES.iter().enumerate().map(|(place, rule)| (rule.method, place)).collect());

@@ -11,7 +11,7 @@ use okno_infra::identity::Kind;
 /// A category of channel messages with restricted access. These messages have no owning office, because a
 /// channel serves the whole region.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Letters {
+pub enum MessageCategory {
     /// Dead letters, which may concern cases of any office. They are visible to those who may redrive or
     /// discard them.
     Dead,
@@ -20,7 +20,7 @@ pub enum Letters {
     Parked,
 }
 
-impl Letters {
+impl MessageCategory {
     /// Checks that the caller may read messages of this category. Only those who handle them and auditors
     /// may, whatever certificate others have.
     pub fn check(self, kind: Kind, id: &str, directory: &Directory) -> Result<(), Failure> {

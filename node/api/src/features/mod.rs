@@ -40,7 +40,7 @@ use std::sync::Arc;
 pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
     accounts::routes(routes, sessions, web);
     // Both features accept a receipt code. They share one limit, so that a caller does not get two sets of guesses.
-    let tries = applicants::receipt_tries();
+    let tries = applicants::receipt_limiters();
     applicants::routes(routes, tries.clone());
     ratings::routes(routes, tries);
     cases::routes(routes);

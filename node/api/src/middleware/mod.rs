@@ -25,12 +25,12 @@ use okno_cluster::{NodePhase, PeerIdentity};
 use okno_domain::entity::RefusalClass;
 use okno_infra::{
     identity::{Caller, IdentityError, Kind},
-    metrics::MethodFigures,
+    metrics::MethodMetrics,
     security_log::{Event, EventKind, SecurityLog},
     tls::ConnectionInfo,
     traces::{CallSpan, TRACEPARENT_MAX, Traces},
 };
-use okno_runtime::intake::{Intake, Shut};
+use okno_runtime::intake::{Intake, Rejection};
 use std::{
     convert::Infallible,
     panic::AssertUnwindSafe,
@@ -45,11 +45,11 @@ use tower::Service;
 const DEADLINE_MAX: Duration = Duration::from_secs(600);
 /// The bounds of the time reserved for the response to reach the caller, which is normally a tenth of the
 /// caller's timeout. A caller whose timer fires first considers the node lost, and never learns the reason.
-const WAY_BACK_MIN: Duration = Duration::from_millis(3);
-const WAY_BACK_MAX: Duration = Duration::from_millis(500);
+const RESPONSE_MARGIN_MIN: Duration = Duration::from_millis(3);
+const RESPONSE_MARGIN_MAX: Duration = Duration::from_millis(500);
 /// The time within which a stream is opened or refused. Okno's client waits 3 s for this, including
 /// connecting.
-const STREAM_OPENS_WITHIN: Duration = Duration::from_secs(2);
+const STREAM_OPEN_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The information about a call that a handler gets besides the message. It is passed in the request's
 /// extensions.
@@ -81,13 +81,13 @@ impl CallContext {
 }
 
 /// The middleware state that all calls of a listener share.
-pub struct FrontState {
+pub struct MiddlewareState {
     pub listener: Listener,
     pub deadline_default: Duration,
     pub message_bytes_max: u64,
     pub phase: tokio::sync::watch::Receiver<NodePhase>,
     pub security: SecurityLog,
-    pub figures: MethodFigures,
+    pub metrics: MethodMetrics,
     pub served_by: HeaderValue,
     /// The leader's id, if it is known.
     pub leader: ArcSwap<Option<HeaderValue>>,
@@ -99,22 +99,22 @@ pub struct FrontState {
 }
 
 #[derive(Clone)]
-pub struct FrontLayer(pub Arc<FrontState>);
+pub struct MiddlewareLayer(pub Arc<MiddlewareState>);
 
-impl<S> tower::Layer<S> for FrontLayer {
-    type Service = Front<S>;
-    fn layer(&self, inner: S) -> Front<S> {
-        Front { state: self.0.clone(), inner }
+impl<S> tower::Layer<S> for MiddlewareLayer {
+    type Service = Middleware<S>;
+    fn layer(&self, inner: S) -> Middleware<S> {
+        Middleware { state: self.0.clone(), inner }
     }
 }
 
 #[derive(Clone)]
-pub struct Front<S> {
-    state: Arc<FrontState>,
+pub struct Middleware<S> {
+    state: Arc<MiddlewareState>,
     inner: S,
 }
 
-impl<S> Service<Request<Body>> for Front<S>
+impl<S> Service<Request<Body>> for Middleware<S>
 where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send + 'static,
@@ -129,7 +129,7 @@ where
 
     fn call(&mut self, request: Request<Body>) -> Self::Future {
         if let Some(sessions) = &self.state.sessions
-            && let Some(server) = server_of(&request)
+            && let Some(server) = web_connection(&request)
         {
             // The inner services are always ready, so a clone is ready too.
             return self.clone().with_session(sessions.clone(), server, request).boxed();
@@ -139,13 +139,13 @@ where
 }
 
 /// Returns the connection if the caller is a web server, which may call on behalf of a session.
-fn server_of(request: &Request<Body>) -> Option<Arc<ConnectionInfo>> {
+fn web_connection(request: &Request<Body>) -> Option<Arc<ConnectionInfo>> {
     let connection = request.extensions().get::<Arc<ConnectionInfo>>()?;
     let from_web = connection.caller.as_ref().is_ok_and(|caller| caller.kind == Kind::Web);
     from_web.then(|| connection.clone())
 }
 
-impl<S> Front<S>
+impl<S> Middleware<S>
 where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible>,
     S::Future: Send + 'static,
@@ -157,7 +157,7 @@ where
         server: Arc<ConnectionInfo>,
         mut request: Request<Body>,
     ) -> Result<Response<Body>, Infallible> {
-        let language = Language::of_header(
+        let language = Language::from_header(
             request.headers().get(http::header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes),
         );
         let web = server.caller.as_ref().expect("checked before");
@@ -175,36 +175,38 @@ where
             }
         };
         request.extensions_mut().insert(Arc::new(ConnectionInfo { remote, caller: Ok(caller) }));
-        let stream = access::find(&method).is_some_and(|place| access::RULES[place].stream);
+        let stream = access::find(&method).is_some_and(|rule_index| access::RULES[rule_index].stream);
         if let Some(session) = &session {
             request.extensions_mut().insert(session.clone());
         }
         let response = self.pass(request).await?;
         Ok(match session {
-            Some(session) if stream => response.map(|inner| lasting(inner, sessions, session, language)),
+            Some(session) if stream => {
+                response.map(|inner| until_session_ends(inner, sessions, session, language))
+            }
             _ => response,
         })
     }
 
     fn pass(&mut self, mut request: Request<Body>) -> BoxFuture<'static, Result<Response<Body>, Infallible>> {
-        let language = Language::of_header(
+        let language = Language::from_header(
             request.headers().get(http::header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes),
         );
         let started = Instant::now();
         let listener = self.state.listener;
-        let place =
-            access::find(request.uri().path()).filter(|place| access::RULES[*place].listener == listener);
-        let (place, latest, span) = match self.state.admit(&mut request, place, language) {
+        let rule_index = access::find(request.uri().path())
+            .filter(|rule_index| access::RULES[*rule_index].listener == listener);
+        let (rule_index, latest, span) = match self.state.admit(&mut request, rule_index, language) {
             Ok(admitted) => admitted,
             Err(failure) => {
                 let response = self.state.finish(failure.status(language).into_http());
-                if let Some(place) = place {
-                    self.state.figures.observe(place, code_of(&response), started.elapsed());
+                if let Some(rule_index) = rule_index {
+                    self.state.metrics.observe(rule_index, code_of(&response), started.elapsed());
                 }
                 return std::future::ready(Ok(response)).boxed();
             }
         };
-        let rule = &access::RULES[place];
+        let rule = &access::RULES[rule_index];
         let state = self.state.clone();
         let call = AssertUnwindSafe(self.inner.call(request)).catch_unwind();
         async move {
@@ -220,7 +222,7 @@ where
                 Err(_) => Failure::DeadlineExceeded.status(language).into_http(),
             };
             let code = code_of(&response);
-            state.figures.observe(place, code, started.elapsed());
+            state.metrics.observe(rule_index, code, started.elapsed());
             if let Some(span) = span {
                 span.end(code);
             }
@@ -231,7 +233,12 @@ where
 }
 
 /// Wraps a response stream so that it ends when the session that opened it ends.
-fn lasting(inner: Body, sessions: Arc<Sessions>, session: OpenSession, language: Language) -> Body {
+fn until_session_ends(
+    inner: Body,
+    sessions: Arc<Sessions>,
+    session: OpenSession,
+    language: Language,
+) -> Body {
     until(inner, async move { sessions.ended(&session).await }, language)
 }
 
@@ -254,21 +261,21 @@ fn code_of(response: &Response<Body>) -> u8 {
     header.and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
-impl FrontState {
+impl MiddlewareState {
     /// Decides whether the call may proceed, and adds the [`CallContext`] to its extensions. Returns the
     /// index of the access rule, the time at which the middleware responds if the handler has not, and the
     /// trace span.
     fn admit(
         &self,
         request: &mut Request<Body>,
-        place: Option<usize>,
+        rule_index: Option<usize>,
         language: Language,
     ) -> Result<(usize, Instant, Option<CallSpan>), Failure> {
         let method = request.uri().path();
         let connection = request.extensions().get::<Arc<ConnectionInfo>>().cloned();
         let connection =
             connection.ok_or_else(|| Failure::Internal { detail: "no connection facts".into() })?;
-        let Some(place) = place else {
+        let Some(rule_index) = rule_index else {
             self.denied(&connection, method, "METHOD_UNKNOWN");
             return Err(Failure::refused(
                 RefusalClass::PermissionDenied,
@@ -277,7 +284,7 @@ impl FrontState {
                 "there is no such method",
             ));
         };
-        let rule = &access::RULES[place];
+        let rule = &access::RULES[rule_index];
         let caller = match &connection.caller {
             Ok(caller) => caller,
             Err(error) => {
@@ -299,15 +306,17 @@ impl FrontState {
         if !rule.always {
             self.serving()?;
         }
-        if let Some(Shut { cause, detail }) = rule.class.and_then(|class| self.intake.refuses_here(class)) {
+        if let Some(Rejection { cause, detail }) =
+            rule.class.and_then(|class| self.intake.refuses_here(class))
+        {
             let pause = Duration::from_millis(cause.retry_after_ms());
             return Err(Failure::not_applied(cause.code(), pause, detail));
         }
         let mut given = deadline_of(request.headers(), self.deadline_default);
         if rule.stream {
-            given = given.min(STREAM_OPENS_WITHIN);
+            given = given.min(STREAM_OPEN_TIMEOUT);
         }
-        let (over, way_back) = (Instant::now() + given, way_back(given));
+        let (over, way_back) = (Instant::now() + given, response_margin(given));
         let (deadline, latest) = (over - way_back, over - way_back / 2);
         if self.listener == Listener::Peers {
             let identity = PeerIdentity {
@@ -333,7 +342,7 @@ impl FrontState {
             session,
             audit: Audit::for_rule(rule),
         });
-        Ok((place, latest, span))
+        Ok((rule_index, latest, span))
     }
 
     fn serving(&self) -> Result<(), Failure> {
@@ -423,12 +432,12 @@ pub fn deadline_of(headers: &HeaderMap, default: Duration) -> Duration {
             _ => return None,
         })
     });
-    parsed.unwrap_or(default).clamp(WAY_BACK_MIN * 2, DEADLINE_MAX)
+    parsed.unwrap_or(default).clamp(RESPONSE_MARGIN_MIN * 2, DEADLINE_MAX)
 }
 
 /// Returns the part of the caller's timeout that is reserved for the response to reach the caller.
-fn way_back(given: Duration) -> Duration {
-    (given / 10).clamp(WAY_BACK_MIN, WAY_BACK_MAX)
+fn response_margin(given: Duration) -> Duration {
+    (given / 10).clamp(RESPONSE_MARGIN_MIN, RESPONSE_MARGIN_MAX)
 }
 
 #[cfg(test)]
@@ -450,13 +459,17 @@ mod tests {
         check(Some("2S"), Duration::from_secs(2));
         check(Some("1H"), DEADLINE_MAX);
         check(Some("99999999H"), DEADLINE_MAX);
-        check(Some("1n"), WAY_BACK_MIN * 2);
+        check(Some("1n"), RESPONSE_MARGIN_MIN * 2);
         check(Some("123456789S"), default);
         check(Some("S"), default);
         check(Some(""), default);
         check(Some("5x"), default);
         for (given, left) in [(6, 3), (250, 25), (3_000, 300), (600_000, 500)] {
-            assert_eq!(way_back(Duration::from_millis(given)), Duration::from_millis(left), "{given} ms");
+            assert_eq!(
+                response_margin(Duration::from_millis(given)),
+                Duration::from_millis(left),
+                "{given} ms"
+            );
         }
     }
 }

@@ -6,11 +6,11 @@
 //! and devices may work this way. Calls that an office server makes in its own name (uploading files and
 //! security events) remain calls of `office/<code>`, and are also allowed for an admitted server.
 
-use super::{FrontState, bounded::Bounded};
+use super::{MiddlewareState, bounded::Bounded};
 use crate::{
     access,
     failure::{Failure, Language},
-    features::offices::servers::Machines,
+    features::offices::servers::OfficeServers,
     offline::pass::pass_of,
     sessions::{self, Token},
 };
@@ -20,7 +20,7 @@ use okno_domain::{
     account::account_id,
     directory::Directory,
     entity::RefusalClass,
-    office_sync::{Pass, Verdict, has_account},
+    office_sync::{Pass, PassStatus, has_account},
     refusal::{OFFICE_MACHINE_FENCED, refuse},
 };
 use okno_infra::{
@@ -42,29 +42,29 @@ use tower::Service;
 /// pass is invalid.
 const EXCHANGE: &str = "/okno.v1.OfficeLineService/ExchangeWithOffice";
 /// The interval between checks of an open stream's pass.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The task-local state of a proxied call.
-struct Passed {
+struct ProxiedCall {
     office: Arc<str>,
     /// The highest commit index of the call's commands, or 0 if it made none.
     applied: Cell<u64>,
 }
 
 tokio::task_local! {
-    static PASSED: Passed;
+    static PASSED: ProxiedCall;
 }
 
 /// Records that the current call's response depends on the commit at `index`. Does nothing unless an office
 /// server proxied the call.
-pub fn rests_on(index: u64) {
-    let _not_passed = PASSED.try_with(|passed| passed.applied.set(passed.applied.get().max(index)));
+pub fn depends_on(index: u64) {
+    let _not_passed = PASSED.try_with(|proxied| proxied.applied.set(proxied.applied.get().max(index)));
 }
 
 /// Refuses a sign-in through an office that does not have the account, because the session could not continue
 /// offline.
 pub fn expect_own_account(directory: &Directory, account: &str) -> Result<(), Failure> {
-    let is_own = PASSED.try_with(|passed| has_account(directory, &passed.office, account));
+    let is_own = PASSED.try_with(|proxied| has_account(directory, &proxied.office, account));
     if is_own.unwrap_or(true) { Ok(()) } else { Err(foreign()) }
 }
 
@@ -78,97 +78,97 @@ fn foreign() -> Failure {
 }
 
 /// Returns the failure for a pass that is not sufficient for the call.
-fn refusal(verdict: Verdict) -> Failure {
+fn refusal(verdict: PassStatus) -> Failure {
     match verdict {
-        Verdict::Unattached => Failure::not_applied(
+        PassStatus::Unattached => Failure::not_applied(
             "OFFICE_MACHINE_UNATTACHED",
             Duration::from_millis(200),
             "the cluster has not confirmed this start of the office's machine yet",
         ),
-        Verdict::InCharge | Verdict::Admitted | Verdict::Fenced => {
+        PassStatus::InCharge | PassStatus::Admitted | PassStatus::Fenced => {
             Failure::Refused(refuse(OFFICE_MACHINE_FENCED))
         }
     }
 }
 
 #[derive(Clone)]
-pub struct PassingLayer {
-    pub front: Arc<FrontState>,
-    pub machines: Arc<Machines>,
+pub struct OfficeProxyLayer {
+    pub middleware: Arc<MiddlewareState>,
+    pub servers: Arc<OfficeServers>,
 }
 
-impl<S> tower::Layer<S> for PassingLayer {
-    type Service = Passing<S>;
-    fn layer(&self, inner: S) -> Passing<S> {
-        Passing { gate: Arc::new(self.clone()), inner }
+impl<S> tower::Layer<S> for OfficeProxyLayer {
+    type Service = OfficeProxy<S>;
+    fn layer(&self, inner: S) -> OfficeProxy<S> {
+        OfficeProxy { gate: Arc::new(self.clone()), inner }
     }
 }
 
 #[derive(Clone)]
-pub struct Passing<S> {
-    gate: Arc<PassingLayer>,
+pub struct OfficeProxy<S> {
+    gate: Arc<OfficeProxyLayer>,
     inner: S,
 }
 
-type Answer = BoxFuture<'static, Result<Response<Body>, Infallible>>;
+type ResponseFuture = BoxFuture<'static, Result<Response<Body>, Infallible>>;
 
-impl<S> Service<Request<Body>> for Passing<S>
+impl<S> Service<Request<Body>> for OfficeProxy<S>
 where
-    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible, Future = Answer>,
+    S: Service<Request<Body>, Response = Response<Body>, Error = Infallible, Future = ResponseFuture>,
     S: Clone + Send + 'static,
 {
     type Response = Response<Body>;
     type Error = Infallible;
-    type Future = Answer;
+    type Future = ResponseFuture;
 
     fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
         self.inner.poll_ready(context)
     }
 
-    fn call(&mut self, request: Request<Body>) -> Answer {
-        let machine = request.extensions().get::<Arc<ConnectionInfo>>().and_then(|connection| {
+    fn call(&mut self, request: Request<Body>) -> ResponseFuture {
+        let office_server = request.extensions().get::<Arc<ConnectionInfo>>().and_then(|connection| {
             let caller = connection.caller.as_ref().ok().filter(|caller| caller.kind == Kind::Office)?;
             Some((connection.clone(), caller.clone()))
         });
-        match machine.filter(|_| request.uri().path() != EXCHANGE) {
+        match office_server.filter(|_| request.uri().path() != EXCHANGE) {
             // The inner services are always ready, so a clone is ready too.
-            Some((connection, machine)) => {
-                self.gate.clone().pass(self.inner.clone(), connection, machine, request).map(Ok).boxed()
+            Some((connection, office_server)) => {
+                self.gate.clone().pass(self.inner.clone(), connection, office_server, request).map(Ok).boxed()
             }
             None => self.inner.call(request),
         }
     }
 }
 
-impl PassingLayer {
+impl OfficeProxyLayer {
     async fn pass<S>(
         self: Arc<Self>,
         mut inner: S,
         connection: Arc<ConnectionInfo>,
-        machine: Caller,
+        office_server: Caller,
         mut request: Request<Body>,
     ) -> Response<Body>
     where
-        S: Service<Request<Body>, Future = Answer> + Send,
+        S: Service<Request<Body>, Future = ResponseFuture> + Send,
     {
-        let language = Language::of_header(
+        let language = Language::from_header(
             request.headers().get(http::header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes),
         );
         let method = request.uri().path().to_owned();
         let rule = access::find(&method).map(|place| access::RULES[place]);
         let own = rule.is_some_and(|rule| rule.kinds.contains(Kind::Office))
             && !request.headers().contains_key(metadata::SESSION);
-        let server = Caller::of(&machine.cluster, Kind::Web, &format!("office.{}", machine.id));
-        let admitted = self.admit(request.headers(), &machine.id, &server, &method, own).await;
+        let server = Caller::new(&office_server.cluster, Kind::Web, &format!("office.{}", office_server.id));
+        let admitted = self.admit(request.headers(), &office_server.id, &server, &method, own).await;
         let pass = match admitted {
             Ok(pass) => pass,
             Err(failure) => {
                 if matches!(failure, Failure::Refused(_)) {
                     let remote = sessions::address(request.headers(), connection.remote);
-                    let from = ConnectionInfo { remote, caller: Ok(machine) };
-                    self.front.denied(&from, &method, failure.reason());
+                    let from = ConnectionInfo { remote, caller: Ok(office_server) };
+                    self.middleware.denied(&from, &method, failure.reason());
                 }
-                return self.front.finish(failure.status(language).into_http());
+                return self.middleware.finish(failure.status(language).into_http());
             }
         };
         if !own {
@@ -178,15 +178,15 @@ impl PassingLayer {
         }
         let call = async move {
             let Ok(response) = inner.call(request).await;
-            (response, PASSED.with(|passed| passed.applied.get()))
+            (response, PASSED.with(|proxied| proxied.applied.get()))
         };
-        let passed = Passed { office: machine.id.clone(), applied: Cell::new(0) };
-        let (mut response, applied) = PASSED.scope(passed, call).await;
+        let proxied = ProxiedCall { office: office_server.id.clone(), applied: Cell::new(0) };
+        let (mut response, applied) = PASSED.scope(proxied, call).await;
         if applied != 0 {
             response.headers_mut().insert(metadata::APPLIED, HeaderValue::from(applied));
         }
         if rule.is_some_and(|rule| rule.stream) {
-            let over = fenced(self.machines.clone(), machine.id, pass, language).boxed();
+            let over = wait_until_fenced(self.servers.clone(), office_server.id, pass, language).boxed();
             return response.map(|inner| Body::new(Bounded { inner, over, ended: false }));
         }
         response
@@ -202,40 +202,45 @@ impl PassingLayer {
         method: &str,
         own: bool,
     ) -> Result<Pass, Failure> {
-        let pass = pass_of(headers).ok_or_else(|| refusal(Verdict::Fenced))?;
-        match self.machines.judge(office, &pass).await? {
-            Verdict::InCharge => {}
-            Verdict::Admitted if own => {}
+        let pass = pass_of(headers).ok_or_else(|| refusal(PassStatus::Fenced))?;
+        match self.servers.check_pass(office, &pass).await? {
+            PassStatus::InCharge => {}
+            PassStatus::Admitted if own => {}
             verdict => return Err(refusal(verdict)),
         }
         // The middleware rejects malformed tokens.
         let token = headers.get(metadata::SESSION).and_then(|text| Token::parse(text.to_str().ok()?));
         let Some(account) = token.map(|token| account_id(token.holder, &token.id)) else { return Ok(pass) };
-        let is_own = || has_account(&self.machines.query().world().directory, office, &account);
+        let is_own = || has_account(&self.servers.query().world().directory, office, &account);
         if is_own() {
             return Ok(pass);
         }
         // Validate the session first, so that a caller without one cannot learn which office an account
         // belongs to.
-        if let Some(sessions) = &self.front.sessions {
+        if let Some(sessions) = &self.middleware.sessions {
             sessions.caller(headers, server, method).await?;
         }
-        self.machines.confirm().await?;
+        self.servers.confirm().await?;
         if is_own() { Ok(pass) } else { Err(foreign()) }
     }
 }
 
 /// Waits until a stream's office server is no longer in charge, or this node cannot confirm that it is.
 /// Returns the trailers that end the stream.
-async fn fenced(machines: Arc<Machines>, office: Arc<str>, pass: Pass, language: Language) -> HeaderMap {
+async fn wait_until_fenced(
+    servers: Arc<OfficeServers>,
+    office: Arc<str>,
+    pass: Pass,
+    language: Language,
+) -> HeaderMap {
     let why = loop {
-        tokio::time::sleep(LOOK_EVERY).await;
-        if let Err(failure) = machines.confirmed().await {
+        tokio::time::sleep(POLL_INTERVAL).await;
+        if let Err(failure) = servers.confirmed().await {
             break failure;
         }
         // An open stream does not prove that the link is up, so this check does not count as contact.
-        match machines.verdict(&office, &pass).await {
-            Ok(Verdict::InCharge) => {}
+        match servers.verdict(&office, &pass).await {
+            Ok(PassStatus::InCharge) => {}
             Ok(verdict) => break refusal(verdict),
             Err(failure) => break failure,
         }

@@ -4,7 +4,7 @@
 //! Invariant: a file is durably noted as waiting before any caller learns that it is stored, and its content
 //! is removed only after the cluster has committed it.
 
-use super::handle::sure;
+use super::handle::or_exit;
 use okno_domain::{
     file::{FileId, FileRef},
     time::DAY_MS,
@@ -41,12 +41,12 @@ struct Waiting {
     /// True if a command to the cluster is waiting for this file.
     wanted: bool,
     /// The time before which the upload is not retried, after the cluster refused it. Other files go first.
-    rests_until: Option<Instant>,
+    retry_at: Option<Instant>,
 }
 
 /// An office server's durable notes about files, with an in-memory upload queue. Methods that read or write a
 /// note block.
-pub struct Papers {
+pub struct FileNotes {
     notes: Notes,
     waiting: Mutex<BTreeMap<FileId, Waiting>>,
 }
@@ -56,20 +56,20 @@ fn damaged(error: &serde_json::Error) -> StorageError {
 }
 
 fn read(bytes: &[u8]) -> Note {
-    sure(serde_json::from_slice(bytes).map_err(|error| damaged(&error)))
+    or_exit(serde_json::from_slice(bytes).map_err(|error| damaged(&error)))
 }
 
-impl Papers {
+impl FileNotes {
     pub fn open(notes: Notes) -> Self {
-        let papers = Self { notes, waiting: Mutex::default() };
-        papers.each(WAITING, |note| papers.remember(&note));
-        papers
+        let file_notes = Self { notes, waiting: Mutex::default() };
+        file_notes.each(WAITING, |note| file_notes.remember(&note));
+        file_notes
     }
 
     fn each(&self, space: u8, mut visit: impl FnMut(Note)) {
         let mut from = Vec::new();
         loop {
-            let page = sure(self.notes.list(space, &from, PAGE));
+            let page = or_exit(self.notes.list(space, &from, PAGE));
             let Some((last, _)) = page.last() else { return };
             from = [last.as_slice(), &[0]].concat();
             page.iter().for_each(|(_, note)| visit(read(note)));
@@ -77,14 +77,14 @@ impl Papers {
     }
 
     fn remember(&self, Note { file, at_ms }: &Note) {
-        let waiting = Waiting { size: file.size, at_ms: *at_ms, wanted: false, rests_until: None };
+        let waiting = Waiting { size: file.size, at_ms: *at_ms, wanted: false, retry_at: None };
         self.waiting.lock().entry(file.id).or_insert(waiting);
     }
 
     fn write(&self, space: u8, file: &FileRef, at_ms: i64, sync: Sync) -> Note {
         let note = Note { file: FileRef { name: String::new(), ..file.clone() }, at_ms };
-        let bytes = sure(serde_json::to_vec(&note).map_err(|error| damaged(&error)));
-        sure(self.notes.put(space, &file.id.0, Some(&bytes), sync));
+        let bytes = or_exit(serde_json::to_vec(&note).map_err(|error| damaged(&error)));
+        or_exit(self.notes.put(space, &file.id.0, Some(&bytes), sync));
         note
     }
 
@@ -101,47 +101,47 @@ impl Papers {
 
     /// Notes that a waiting file has been uploaded. The write is synced to disk, because the local content is
     /// removed next.
-    pub fn carried(&self, file: &FileRef, now_ms: i64) {
+    pub fn uploaded(&self, file: &FileRef, now_ms: i64) {
         self.write(IN_CLUSTER, file, now_ms, Sync::No);
-        sure(self.notes.put(WAITING, &file.id.0, None, Sync::Yes));
+        or_exit(self.notes.put(WAITING, &file.id.0, None, Sync::Yes));
         self.waiting.lock().remove(&file.id);
     }
 
     /// Returns the metadata of a file that was recently uploaded to the cluster through this office.
     pub fn known(&self, id: FileId, now_ms: i64) -> Option<FileRef> {
-        let note = read(&sure(self.notes.get(IN_CLUSTER, &id.0))?);
+        let note = read(&or_exit(self.notes.get(IN_CLUSTER, &id.0))?);
         (now_ms - note.at_ms < KNOWN_FOR_MS).then_some(note.file)
     }
 
     pub fn forget_old(&self, now_ms: i64) {
         self.each(IN_CLUSTER, |note| {
             if now_ms - note.at_ms >= KNOWN_FOR_MS {
-                sure(self.notes.put(IN_CLUSTER, &note.file.id.0, None, Sync::No));
+                or_exit(self.notes.put(IN_CLUSTER, &note.file.id.0, None, Sync::No));
             }
         });
     }
 
     /// Returns the metadata of a file that is waiting for upload.
     pub fn file(&self, id: FileId) -> Option<FileRef> {
-        sure(self.notes.get(WAITING, &id.0)).map(|note| read(&note).file)
+        or_exit(self.notes.get(WAITING, &id.0)).map(|note| read(&note).file)
     }
 
     pub fn count(&self) -> usize {
         self.waiting.lock().len()
     }
 
-    pub fn waits(&self, id: FileId) -> bool {
+    pub fn is_waiting(&self, id: FileId) -> bool {
         self.waiting.lock().contains_key(&id)
     }
 
     /// Gives a file priority in the upload queue. Returns false if it is not waiting.
-    pub fn want(&self, id: FileId) -> bool {
+    pub fn prioritize(&self, id: FileId) -> bool {
         self.waiting.lock().get_mut(&id).map(|waiting| waiting.wanted = true).is_some()
     }
 
-    pub fn rest(&self, id: FileId, until: Instant) {
+    pub fn defer(&self, id: FileId, until: Instant) {
         if let Some(waiting) = self.waiting.lock().get_mut(&id) {
-            waiting.rests_until = Some(until);
+            waiting.retry_at = Some(until);
         }
     }
 
@@ -150,7 +150,7 @@ impl Papers {
     pub fn next(&self) -> Option<(FileId, bool)> {
         const SMALL: u64 = 64 * 1024;
         let (waiting, now) = (self.waiting.lock(), Instant::now());
-        let due = waiting.iter().filter(|(_, one)| one.rests_until.is_none_or(|until| until <= now));
+        let due = waiting.iter().filter(|(_, one)| one.retry_at.is_none_or(|until| until <= now));
         due.min_by_key(|(_, one)| (!one.wanted, one.size > SMALL, one.at_ms))
             .map(|(id, one)| (*id, one.wanted))
     }

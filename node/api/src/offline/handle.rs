@@ -27,32 +27,32 @@ const COMMANDS_MAX: usize = 128;
 
 type Work = Box<dyn FnOnce(&mut Office) + Send>;
 
-/// The office's status as of the last [`Shared::with`], which can be read without waiting for the thread.
-struct Seen {
+/// The office's status as of the last [`OfficeHandle::with`], which can be read without waiting for the thread.
+struct CachedStatus {
     route: watch::Sender<Route>,
     /// How far the office's time is ahead of the host's clock, in milliseconds.
     ahead_ms: AtomicI64,
     /// True if the replica is complete.
     ready: AtomicBool,
     /// The number of offline periods that have ended.
-    spells: AtomicU64,
+    offline_periods: AtomicU64,
     /// The applied index when the office last went offline. Its own journal has every later commit.
-    alone_from: AtomicU64,
+    offline_from: AtomicU64,
 }
 
-const fn is_alone(route: Route) -> bool {
-    matches!(route, Route::Here | Route::Wait)
+const fn is_offline(route: Route) -> bool {
+    matches!(route, Route::Local | Route::Wait)
 }
 
-impl Seen {
-    fn note(&self, office: &Office, now: Now) {
+impl CachedStatus {
+    fn update(&self, office: &Office, now: Now) {
         self.ahead_ms.store(office.time(now) - now.wall_ms, Ordering::Relaxed);
         self.ready.store(office.is_ready(), Ordering::Release);
-        let (before, route) = (is_alone(*self.route.borrow()), office.route(now));
-        if before && !is_alone(route) {
-            self.spells.fetch_add(1, Ordering::AcqRel);
-        } else if !before && is_alone(route) {
-            self.alone_from.store(office.reader().applied().0, Ordering::Release);
+        let (before, route) = (is_offline(*self.route.borrow()), office.route(now));
+        if before && !is_offline(route) {
+            self.offline_periods.fetch_add(1, Ordering::AcqRel);
+        } else if !before && is_offline(route) {
+            self.offline_from.store(office.reader().applied().0, Ordering::Release);
         }
         self.route.send_replace(route);
     }
@@ -60,10 +60,10 @@ impl Seen {
 
 /// A handle that submits work to the thread that owns the [`Office`]. The thread ends when the handle is
 /// dropped.
-pub struct Shared {
+pub struct OfficeHandle {
     work: mpsc::Sender<Work>,
     commands: Semaphore,
-    seen: Arc<Seen>,
+    status: Arc<CachedStatus>,
     code: Box<str>,
     term: u64,
     query: Query,
@@ -73,31 +73,31 @@ pub struct Shared {
 
 /// Exits the process, because the state of the store is unknown. After a restart, the program recovers from
 /// what is on disk.
-pub fn end(reason: &str) -> ! {
+pub fn exit_on_error(reason: &str) -> ! {
     tracing::error!(reason, "the office's store cannot be used: the program ends");
     std::process::exit(EXIT_IO)
 }
 
 /// Unwraps the result of a store operation, and exits the process on an error.
-pub fn sure<T>(result: Result<T, StorageError>) -> T {
-    result.unwrap_or_else(|error| end(&okno_infra::chain(&error)))
+pub fn or_exit<T>(result: Result<T, StorageError>) -> T {
+    result.unwrap_or_else(|error| exit_on_error(&okno_infra::error_chain(&error)))
 }
 
-impl Shared {
+impl OfficeHandle {
     pub fn new(mut office: Office) -> Arc<Self> {
         let (work, mut waiting) = mpsc::channel::<Work>(WAITING_MAX);
-        let seen = Seen {
+        let status = CachedStatus {
             route: watch::Sender::new(Route::Cluster),
             ahead_ms: AtomicI64::default(),
             ready: AtomicBool::default(),
-            spells: AtomicU64::default(),
-            alone_from: AtomicU64::default(),
+            offline_periods: AtomicU64::default(),
+            offline_from: AtomicU64::default(),
         };
-        seen.note(&office, Self::now());
-        let shared = Self {
+        status.update(&office, Self::now());
+        let handle = Self {
             work,
             commands: Semaphore::new(COMMANDS_MAX),
-            seen: Arc::new(seen),
+            status: Arc::new(status),
             code: office.code().into(),
             term: office.fence().1,
             query: office.query(),
@@ -107,54 +107,54 @@ impl Shared {
         let serve = move || {
             while let Some(work) = waiting.blocking_recv() {
                 if catch_unwind(AssertUnwindSafe(|| work(&mut office))).is_err() {
-                    end("work on it panicked");
+                    exit_on_error("work on it panicked");
                 }
             }
         };
         if let Err(error) = std::thread::Builder::new().name("office".to_owned()).spawn(serve) {
-            end(&format!("its thread does not start: {error}"));
+            exit_on_error(&format!("its thread does not start: {error}"));
         }
-        Arc::new(shared)
+        Arc::new(handle)
     }
 
     /// Reads the host's wall clock and monotonic clock.
     pub fn now() -> Now {
         static BEGAN: LazyLock<Instant> = LazyLock::new(Instant::now);
         let steady_ms = u64::try_from(BEGAN.elapsed().as_millis()).unwrap_or(u64::MAX);
-        Now { wall_ms: crate::sessions::now_ms(), steady_ms }
+        Now { wall_ms: crate::sessions::now_ms(), monotonic_ms: steady_ms }
     }
 
-    /// Runs work on the office, and then notifies [`Shared::changes`]. Queued work runs even if the caller
+    /// Runs work on the office, and then notifies [`OfficeHandle::changes`]. Queued work runs even if the caller
     /// stops waiting. An error exits the process with status 74.
     pub async fn with<T: Send + 'static>(
         &self,
         work: impl FnOnce(&mut Office, Now) -> Result<T, StorageError> + Send + 'static,
     ) -> T {
-        let seen = Arc::clone(&self.seen);
+        let status = Arc::clone(&self.status);
         self.run(move |office| {
-            let done = sure(work(office, Self::now()));
-            seen.note(office, Self::now());
+            let done = or_exit(work(office, Self::now()));
+            status.update(office, Self::now());
             done
         })
         .await
     }
 
     /// Runs read-only work on the office, without notifying anyone. An error exits the process.
-    pub async fn look<T: Send + 'static>(
+    pub async fn read<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Office, Now) -> Result<T, StorageError> + Send + 'static,
     ) -> T {
-        self.run(move |office| sure(work(office, Self::now()))).await
+        self.run(move |office| or_exit(work(office, Self::now()))).await
     }
 
     async fn run<T: Send + 'static>(&self, work: impl FnOnce(&mut Office) -> T + Send + 'static) -> T {
         let (done, result) = oneshot::channel();
         // If the thread has ended, the work and its result sender are dropped, which is detected below.
         let _ = self.work.send(Box::new(move |office| drop(done.send(work(office))))).await;
-        result.await.unwrap_or_else(|_| end("its thread has ended"))
+        result.await.unwrap_or_else(|_| exit_on_error("its thread has ended"))
     }
 
-    /// Decides a command locally. Nothing is applied unless the route is [`Route::Here`].
+    /// Decides a command locally. Nothing is applied unless the route is [`Route::Local`].
     pub async fn call(&self, call: Call) -> CallResult {
         let not_now = |cause: Cause| CallResult::NotApplied {
             reason: cause.code().to_owned(),
@@ -164,15 +164,15 @@ impl Shared {
         self.with(move |office, now| office.call(call, now)).await
     }
 
-    /// Returns where calls are routed, as of the last [`Shared::with`].
+    /// Returns where calls are routed, as of the last [`OfficeHandle::with`].
     pub fn route(&self) -> Route {
-        *self.seen.route.borrow()
+        *self.status.route.borrow()
     }
 
-    /// Returns a receiver that is notified after every [`Shared::with`], when the route or the replica may
+    /// Returns a receiver that is notified after every [`OfficeHandle::with`], when the route or the replica may
     /// have changed.
     pub fn changes(&self) -> watch::Receiver<Route> {
-        self.seen.route.subscribe()
+        self.status.route.subscribe()
     }
 
     /// Returns the office's note store. Key spaces 1 to 4 are reserved for the API's services.
@@ -187,33 +187,33 @@ impl Shared {
 
     /// Returns the office server's estimate of the cluster's time, in milliseconds since the Unix epoch.
     pub fn time_ms(&self) -> i64 {
-        crate::sessions::now_ms() + self.seen.ahead_ms.load(Ordering::Relaxed)
+        crate::sessions::now_ms() + self.status.ahead_ms.load(Ordering::Relaxed)
     }
 
     /// Returns whether the office is offline: it decides commands itself, or holds calls during a
     /// reconnection that may still fail.
-    pub fn is_alone(&self) -> bool {
-        is_alone(self.route())
+    pub fn is_offline(&self) -> bool {
+        is_offline(self.route())
     }
 
     pub fn is_ready(&self) -> bool {
-        self.seen.ready.load(Ordering::Acquire)
+        self.status.ready.load(Ordering::Acquire)
     }
 
     /// Returns a number that identifies the current or next offline period.
-    pub fn spell(&self) -> u64 {
-        self.seen.spells.load(Ordering::Acquire)
+    pub fn offline_period(&self) -> u64 {
+        self.status.offline_periods.load(Ordering::Acquire)
     }
 
     /// Waits until the given offline period has ended.
-    pub async fn spell_over(&self, spell: u64) {
+    pub async fn offline_period_over(&self, offline_period: u64) {
         // This cannot fail, because `self` owns the sender.
-        let _ = self.changes().wait_for(|_| self.spell() != spell).await;
+        let _ = self.changes().wait_for(|_| self.offline_period() != offline_period).await;
     }
 
     /// Returns whether the office's own journal has every commit after `index`.
     pub fn knows_since(&self, index: u64) -> bool {
-        (self.seen.alone_from.load(Ordering::Acquire)..=self.reader.applied().0).contains(&index)
+        (self.status.offline_from.load(Ordering::Acquire)..=self.reader.applied().0).contains(&index)
     }
 
     pub const fn term(&self) -> u64 {

@@ -29,12 +29,12 @@ pub fn pass_of(headers: &HeaderMap) -> Option<Pass> {
 
 /// Returns the digest of an invitation code, which is all that the cluster stores. It ignores case and
 /// separators, and treats Cyrillic look-alikes as Latin letters, O as 0, and I or L as 1.
-pub fn invitation(code: &str) -> [u8; 32] {
-    sha256(invitation_letters(code).as_bytes())
+pub fn invitation_digest(code: &str) -> [u8; 32] {
+    sha256(normalize_invitation(code).as_bytes())
 }
 
 /// Normalizes an invitation code to its significant characters.
-pub fn invitation_letters(code: &str) -> String {
+pub fn normalize_invitation(code: &str) -> String {
     let plain = |letter: char| match letter {
         // This is the Cyrillic letter, because `place_key` has converted the Latin O to it.
         'О' => '0',
@@ -58,21 +58,21 @@ mod tests {
         let header = pass_header(&pass);
         assert_eq!(read(header.clone()), Some(pass));
         let text = header.to_str().unwrap();
-        for wrong in
+        for invalid in
             ["", "3", "3.07.12.0", &text[..text.len() - 1], &format!("{text}.1"), &format!("-{text}")]
         {
-            assert_eq!(read(HeaderValue::from_str(wrong).unwrap()), None, "{wrong}");
+            assert_eq!(read(HeaderValue::from_str(invalid).unwrap()), None, "{invalid}");
         }
         assert_eq!(pass_of(&HeaderMap::new()), None);
     }
 
     #[test]
     fn a_code_is_taken_as_people_type_it() {
-        let code = invitation("ABCE-K0M1-7XQ9-HTP2-ZZ44");
+        let code = invitation_digest("ABCE-K0M1-7XQ9-HTP2-ZZ44");
         for typed in ["abce k0m1 7xq9 htp2 zz44\n", "АВСЕ–КОМl–7ХQ9–НТР2–ZZ44", "ABCEKOMI7XQ9HTP2ZZ44"]
         {
-            assert_eq!(invitation(typed), code, "{typed}");
+            assert_eq!(invitation_digest(typed), code, "{typed}");
         }
-        assert_ne!(invitation("ABCE-K0M1-7XQ9-HTP2-ZZ45"), code);
+        assert_ne!(invitation_digest("ABCE-K0M1-7XQ9-HTP2-ZZ45"), code);
     }
 }

@@ -6,7 +6,7 @@ use super::{
 };
 use crate::{
     access::{Rule, audit::Audit},
-    backend::case_not_here,
+    backend::case_not_in_replica,
     failure::{Failure, Language},
     middleware::CallContext,
 };
@@ -57,7 +57,7 @@ impl Call {
                 Failure::Internal { detail: "the read was not audited".into() }
             }
             // The case may exist in the cluster, whether a query or the case entity reported it as unknown.
-            Err(failure) if self.in_office && failure.reason() == "CASE_UNKNOWN" => case_not_here(),
+            Err(failure) if self.in_office && failure.reason() == "CASE_UNKNOWN" => case_not_in_replica(),
             Err(failure) => failure,
         };
         let (class, reason) = (failure.class(), failure.reason());

@@ -4,7 +4,7 @@ pub mod settings;
 
 use self::settings::WebSection;
 use okno_infra::tls::Finding;
-use okno_pki::{Role, now, remarks};
+use okno_pki::{Role, diagnostics, now};
 
 /// Checks the certificate files that the settings name, before the server starts.
 pub fn check_files(web: &WebSection) -> Vec<Finding> {
@@ -14,28 +14,31 @@ pub fn check_files(web: &WebSection) -> Vec<Finding> {
 }
 
 fn check_certificate(web: &WebSection) -> Vec<Finding> {
-    let Some(files) = of_web(web).tls else { return Vec::new() };
+    let Some(files) = server_settings(web).tls else { return Vec::new() };
     let chain = match files.chain() {
         Ok(chain) => chain,
         Err(detail) => return vec![Finding::fault(format!("web.certificate: {detail}"))],
     };
-    let remarks = |hosts: &[String]| remarks(&chain, Role::Server { hosts }, now());
+    let remarks = |hosts: &[String]| diagnostics(&chain, Role::Server { hosts }, now());
     let found = remarks(&[]);
     // `addresses` lists all nodes, so the certificate needs to match only one of them.
     let hosts: Vec<String> = web.hosts().map(str::to_owned).collect();
     let own = hosts.iter().any(|host| remarks(std::slice::from_ref(host)).len() == found.len());
     let found = if own { found } else { remarks(&hosts) };
-    found.into_iter().map(|remark| Finding::of("web.certificate", &web.certificate, remark)).collect()
+    found
+        .into_iter()
+        .map(|remark| Finding::from_remark("web.certificate", &web.certificate, remark))
+        .collect()
 }
 
 /// Converts the `[web]` section to the web server's settings.
-pub fn of_web(web: &WebSection) -> okno_web::Settings {
+pub fn server_settings(web: &WebSection) -> okno_web::Settings {
     let files = || okno_web::TlsFiles { certificate: web.certificate.clone(), key: web.key.clone() };
     okno_web::Settings {
         addresses: web.addresses.clone(),
         domain: web.domain.clone(),
         proxies: web.proxy_addresses(),
-        esia: web.esia.is_on(),
+        esia: web.esia.is_enabled(),
         office: None,
         tls: (!web.certificate.as_os_str().is_empty()).then(files),
     }

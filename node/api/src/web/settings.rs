@@ -1,7 +1,7 @@
 //! The `[web]` settings section, which configures the browser pages.
 
 use okno_domain::directory::Role;
-use okno_settings::{Wrong, between, section};
+use okno_settings::{InvalidSetting, between, section};
 use std::{
     net::{IpAddr, SocketAddr},
     path::PathBuf,
@@ -40,34 +40,40 @@ section! {
     check = sound;
 }
 
-fn sound(web: &WebSection) -> Result<(), Wrong> {
+fn sound(web: &WebSection) -> Result<(), InvalidSetting> {
     for role in &web.second_factor {
         if Role::parse(role).is_none() {
-            return Err(Wrong::new("second_factor", "expected officer, head, administrator or auditor"));
+            return Err(InvalidSetting::new(
+                "second_factor",
+                "expected officer, head, administrator or auditor",
+            ));
         }
     }
     if web.proxy_addresses().len() != web.proxies.len() {
-        return Err(Wrong::new(
+        return Err(InvalidSetting::new(
             "proxies",
             "expected IP addresses without a port or a mask, such as \"10.0.0.5\"",
         ));
     }
     let no_files = web.certificate.as_os_str().is_empty() || web.key.as_os_str().is_empty();
     if no_files && web.listen.is_some_and(|address| !address.ip().is_loopback()) {
-        return Err(Wrong::new(
+        return Err(InvalidSetting::new(
             "certificate",
             "required with its key: only a loopback address serves pages without TLS",
         ));
     }
     for host in web.hosts() {
         if host.is_empty() || host.contains('/') {
-            return Err(Wrong::new(
+            return Err(InvalidSetting::new(
                 "addresses",
                 "expected addresses without a path, such as \"https://n1.mfc.example\"",
             ));
         }
         if !web.domain.is_empty() && host != web.domain && !host.ends_with(&format!(".{}", web.domain)) {
-            return Err(Wrong::new("addresses", format!("{host} is not under the domain {}", web.domain)));
+            return Err(InvalidSetting::new(
+                "addresses",
+                format!("{host} is not under the domain {}", web.domain),
+            ));
         }
     }
     Ok(())

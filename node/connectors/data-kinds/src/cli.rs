@@ -1,6 +1,6 @@
 //! The commands of `okno-smev` that concern modules, schemas and addresses.
 
-use crate::{About, Error, Kind, Kinds, Setup, XML_BYTES_MAX, gar, schemas};
+use crate::{Error, Kind, Kinds, MessageInfo, Setup, XML_BYTES_MAX, gar, schemas};
 use okno_client::state::Answer;
 use std::{
     collections::BTreeSet,
@@ -99,7 +99,7 @@ fn text_of(file: &Path) -> Result<String, Error> {
 
 fn schema_of(kind: &Kind) -> String {
     match kind.has_schema() {
-        Ok(true) if kind.brings_schema() => "in the module".to_owned(),
+        Ok(true) if kind.bundles_schema() => "in the module".to_owned(),
         Ok(true) => "installed".to_owned(),
         Ok(false) => "NOT INSTALLED".to_owned(),
         Err(error) => format!("BROKEN ({error})"),
@@ -109,11 +109,11 @@ fn schema_of(kind: &Kind) -> String {
 impl Schemas {
     fn run(&self, setup: &Setup, lines: &mut Vec<String>) -> Result<(), Error> {
         let kinds = Kinds::open(setup)?;
-        let travelling = || kinds.iter().filter(|kind| !kind.is_local());
+        let remote = || kinds.iter().filter(|kind| !kind.is_local());
         match self {
             Self::List => {
-                let said = travelling().map(|kind| format!("{}: {}", kind.namespace(), schema_of(kind)));
-                lines.extend(said.collect::<BTreeSet<_>>());
+                let statuses = remote().map(|kind| format!("{}: {}", kind.namespace(), schema_of(kind)));
+                lines.extend(statuses.collect::<BTreeSet<_>>());
             }
             Self::Check { file } => {
                 schemas::check(folder(&setup.schemas, "schemas")?, &text_of(file)?)?;
@@ -121,16 +121,16 @@ impl Schemas {
             }
             Self::Install { folder: from } => {
                 let wanted =
-                    travelling().filter(|kind| !kind.brings_schema()).map(|kind| kind.namespace().to_owned());
+                    remote().filter(|kind| !kind.bundles_schema()).map(|kind| kind.namespace().to_owned());
                 let done = schemas::install(from, folder(&setup.schemas, "schemas")?, &wanted.collect())?;
-                lines.extend(done.unreadable.iter().map(|told| format!("skipped {told}")));
+                lines.extend(done.unreadable.iter().map(|message| format!("skipped {message}")));
                 lines.extend(
                     done.installed
                         .iter()
                         .map(|(namespace, files)| format!("installed {namespace} (files: {files})")),
                 );
                 for (namespace, why) in &done.missing {
-                    let needy: Vec<_> = travelling().filter(|kind| kind.namespace() == namespace).collect();
+                    let needy: Vec<_> = remote().filter(|kind| kind.namespace() == namespace).collect();
                     if needy.iter().all(|kind| kind.has_schema() == Ok(true)) {
                         lines.push(format!("kept {namespace}"));
                     } else {
@@ -164,17 +164,17 @@ impl Module {
         if let Some(file) = answer {
             show(&kind.answer(&text_of(file)?)?, lines);
         } else if let Some(file) = incoming {
-            let came = kind.read(&text_of(file)?)?;
-            lines.push(came.fields.to_string());
-            show(&came.answer, lines);
+            let parsed = kind.read(&text_of(file)?)?;
+            lines.push(parsed.fields.to_string());
+            show(&parsed.answer, lines);
         } else {
             let given = fields.as_deref().map(serde_json::from_str).transpose();
             let fields =
                 given.map_err(|error| Error::Fields(error.to_string()))?.unwrap_or_else(|| kind.sample());
             let about =
-                About { id: uuid::Uuid::new_v4().to_string(), now: jiff::Timestamp::now(), test: true };
-            match (kind.is_local(), kind.asks()) {
-                (true, _) => show(&kind.answer_here(&fields)?, lines),
+                MessageInfo { id: uuid::Uuid::new_v4().to_string(), now: jiff::Timestamp::now(), test: true };
+            match (kind.is_local(), kind.can_request()) {
+                (true, _) => show(&kind.answer_locally(&fields)?, lines),
                 (_, true) => lines.push(kind.request(&fields, &about)?),
                 _ => lines.push(kind.respond(&fields, &about)?),
             }

@@ -52,7 +52,7 @@ impl Error {
 }
 
 /// Collapses untrusted text to one line of at most `chars` characters.
-pub(crate) fn cut(text: &str, chars: usize) -> String {
+pub(crate) fn one_line(text: &str, chars: usize) -> String {
     let words = text.split(|c: char| c.is_control() || (c.is_whitespace() && c != '\u{a0}'));
     let mut line = words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ");
     if line.chars().count() > chars {

@@ -2,8 +2,8 @@
 
 use crate::{
     Error,
-    error::cut,
-    module::{Declared, Local, Module, Serves},
+    error::one_line,
+    module::{KindSpec, Local, Module, Serves},
     reading, tree,
 };
 use minijinja::{Value, value::Serde};
@@ -12,7 +12,7 @@ use std::{path::Path, sync::Arc};
 
 /// Metadata of the message being written, available to templates as `about`.
 #[derive(Clone, Debug)]
-pub struct About {
+pub struct MessageInfo {
     /// The SMEV message id, which is the same for every attempt.
     pub id: String,
     pub now: jiff::Timestamp,
@@ -32,13 +32,13 @@ pub struct Incoming {
 /// A kind of data.
 #[derive(Debug)]
 pub struct Kind {
-    declared: Declared,
+    declared: KindSpec,
     module: Arc<Module>,
     with: Value,
 }
 
 impl Kind {
-    pub(crate) fn new(declared: Declared, module: Arc<Module>) -> Self {
+    pub(crate) fn new(declared: KindSpec, module: Arc<Module>) -> Self {
         Self { with: Value::from(Serde(&declared.connector.with)), declared, module }
     }
 
@@ -66,7 +66,7 @@ impl Kind {
         &self.declared.connector.root
     }
 
-    /// Returns true if the kind is answered by [`Self::answer_here`] and never sent to SMEV.
+    /// Returns true if the kind is answered by [`Self::answer_locally`] and never sent to SMEV.
     pub fn is_local(&self) -> bool {
         self.declared.connector.local.is_some()
     }
@@ -77,7 +77,7 @@ impl Kind {
     }
 
     /// Returns true if outbound requests of this kind can be sent.
-    pub fn asks(&self) -> bool {
+    pub fn can_request(&self) -> bool {
         self.declared.connector.request.is_some()
     }
 
@@ -97,13 +97,13 @@ impl Kind {
     }
 
     /// Returns true if the kind's module contains its schema.
-    pub fn brings_schema(&self) -> bool {
+    pub fn bundles_schema(&self) -> bool {
         self.module.schemas.is_own(self.namespace())
     }
 
     /// Renders the primary content of a request (one element, with no XML declaration) and validates it
     /// against the schema.
-    pub fn request(&self, fields: &serde_json::Value, about: &About) -> Result<String, Error> {
+    pub fn request(&self, fields: &serde_json::Value, about: &MessageInfo) -> Result<String, Error> {
         self.check_fields(fields)?;
         self.write(
             self.template(&self.declared.connector.request, "request")?,
@@ -130,7 +130,7 @@ impl Kind {
     }
 
     /// Renders the primary content of the response to an inbound request.
-    pub fn respond(&self, fields: &serde_json::Value, about: &About) -> Result<String, Error> {
+    pub fn respond(&self, fields: &serde_json::Value, about: &MessageInfo) -> Result<String, Error> {
         self.write(self.template(&self.declared.connector.respond, "respond")?, fields, about, None)
     }
 
@@ -141,7 +141,7 @@ impl Kind {
 
     /// [`Self::answer`] for an element within an envelope.
     pub fn answer_node(&self, node: roxmltree::Node<'_, '_>) -> Result<Answer, Error> {
-        Ok(self.take(self.template(&self.declared.connector.answer, "answer")?, node)?.answer)
+        Ok(self.parse_with(self.template(&self.declared.connector.answer, "answer")?, node)?.answer)
     }
 
     /// Parses the primary content of an inbound request.
@@ -151,11 +151,11 @@ impl Kind {
 
     /// [`Self::read`] for an element within an envelope.
     pub fn read_node(&self, node: roxmltree::Node<'_, '_>) -> Result<Incoming, Error> {
-        self.take(self.template(&self.declared.connector.read, "read")?, node)
+        self.parse_with(self.template(&self.declared.connector.read, "read")?, node)
     }
 
     /// Answers a local kind. The first call after an import reads the register from disk, which may take seconds.
-    pub fn answer_here(&self, fields: &serde_json::Value) -> Result<Answer, Error> {
+    pub fn answer_locally(&self, fields: &serde_json::Value) -> Result<Answer, Error> {
         self.check_fields(fields)?;
         match self.declared.connector.local {
             Some(Local::Addresses) => {
@@ -203,7 +203,7 @@ impl Kind {
         &self,
         name: &str,
         fields: &serde_json::Value,
-        about: &About,
+        about: &MessageInfo,
         root: Option<&str>,
     ) -> Result<String, Error> {
         let zone = format!("{:+03}:00", self.module.offset.seconds() / 3600);
@@ -212,9 +212,10 @@ impl Kind {
         let mut context = self.context();
         context.extend([("fields", Value::from(Serde(fields))), ("about", Value::from(Serde(&about)))]);
         let xml = self.module.templates.write(name, Value::from_pairs(context))?;
-        let broken = |told: String| Error::at(&self.folder().join(name), told);
+        let broken = |message: String| Error::at(&self.folder().join(name), message);
         {
-            let document = tree::parse(&xml).map_err(|told| broken(format!("it makes no XML: {told}")))?;
+            let document =
+                tree::parse(&xml).map_err(|message| broken(format!("it makes no XML: {message}")))?;
             let made = document.root_element().tag_name();
             let named =
                 made.namespace() == Some(self.namespace()) && root.is_none_or(|root| root == made.name());
@@ -230,10 +231,13 @@ impl Kind {
         Ok(xml)
     }
 
-    fn take(&self, name: &str, node: roxmltree::Node<'_, '_>) -> Result<Incoming, Error> {
+    fn parse_with(&self, name: &str, node: roxmltree::Node<'_, '_>) -> Result<Incoming, Error> {
         let found = node.tag_name().namespace().unwrap_or_default();
         if found != self.namespace() {
-            return Err(Error::Version { expected: self.namespace().to_owned(), found: cut(found, 200) });
+            return Err(Error::Version {
+                expected: self.namespace().to_owned(),
+                found: one_line(found, 200),
+            });
         }
         let mut context = self.context();
         context.push(("xml", tree::of(node).map_err(Error::Unreadable)?));

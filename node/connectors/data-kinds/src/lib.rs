@@ -15,7 +15,7 @@ mod template;
 mod tree;
 
 pub use error::Error;
-pub use kind::{About, Incoming, Kind};
+pub use kind::{Incoming, Kind, MessageInfo};
 pub use module::Serves;
 pub use tree::XML_BYTES_MAX;
 
@@ -51,7 +51,7 @@ pub struct Setup {
 impl Setup {
     /// Resolves relative paths against `folder`.
     #[must_use]
-    pub fn beside(mut self, folder: &Path) -> Self {
+    pub fn relative_to(mut self, folder: &Path) -> Self {
         self.modules = folder.join(&self.modules);
         self.schemas = self.schemas.map(|path| folder.join(path));
         self.addresses = self.addresses.map(|path| folder.join(path));
@@ -77,16 +77,17 @@ impl Kinds {
         let mut folders = entries(&setup.modules)?;
         folders.retain(|folder| folder.join(module::FILE).is_file());
         if folders.is_empty() || folders.len() > MODULES_MAX {
-            let told = format!("expected 1 to {MODULES_MAX} folders with a {}", module::FILE);
-            return Err(Error::at(&setup.modules, told));
+            let message = format!("expected 1 to {MODULES_MAX} folders with a {}", module::FILE);
+            return Err(Error::at(&setup.modules, message));
         }
         let addresses = Arc::new(gar::Register::at(setup.addresses.clone()));
         let mut kinds = BTreeMap::<String, Kind>::new();
         for folder in &folders {
             for kind in module::read(folder, setup, &addresses)? {
                 if let Some(other) = kinds.get(kind.code()) {
-                    let told = format!("the kind {} is also in the module {}", kind.code(), other.module());
-                    return Err(Error::at(folder, told));
+                    let message =
+                        format!("the kind {} is also in the module {}", kind.code(), other.module());
+                    return Err(Error::at(folder, message));
                 }
                 kinds.insert(kind.code().to_owned(), kind);
             }
@@ -124,7 +125,7 @@ fn entries(folder: &Path) -> Result<Vec<PathBuf>, Error> {
 }
 
 /// Writes a file so that a reader sees the old one or the new one, also after a loss of power.
-fn replace(
+fn write_atomically(
     path: &Path,
     write: impl FnOnce(&mut dyn std::io::Write) -> std::io::Result<()>,
 ) -> Result<(), Error> {

@@ -35,7 +35,7 @@ struct File {
     #[serde(default)]
     connector: toml::Table,
     #[serde(default)]
-    kind: Vec<Declared>,
+    kind: Vec<KindSpec>,
 }
 
 #[derive(Deserialize)]
@@ -45,13 +45,13 @@ struct Head {
 
 /// A `[[kind]]` table of a module file.
 #[derive(Debug, Deserialize)]
-pub(crate) struct Declared {
+pub(crate) struct KindSpec {
     pub code: String,
     #[serde(default)]
     pub one_of: Vec<String>,
     #[serde(default)]
     pub field: Vec<Field>,
-    pub connector: Ways,
+    pub connector: ConnectorSpec,
 }
 
 #[derive(Debug, Deserialize)]
@@ -64,7 +64,7 @@ pub(crate) struct Field {
 /// The `[kind.connector]` table. Template names refer to files in the module's folder.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(crate) struct Ways {
+pub(crate) struct ConnectorSpec {
     /// The XML namespace of requests and answers; `{name}` is replaced by the module's setting of that name.
     pub namespace: String,
     /// The request's root element.
@@ -91,7 +91,7 @@ pub(crate) struct Module {
     /// The UTC offset in which `about.now` is written.
     pub offset: Offset,
     pub templates: Templates,
-    pub schemas: schemas::Shelf,
+    pub schemas: schemas::SchemaSet,
     pub addresses: Arc<gar::Register>,
 }
 
@@ -116,43 +116,44 @@ pub(crate) fn read(folder: &Path, setup: &Setup, addresses: &Arc<gar::Register>)
         offset: offset.ok_or_else(|| Error::at(&path, "utc_offset_hours: expected hours, such as 3"))?,
         settings: minijinja::Value::from(minijinja::value::Serde(&file.connector)),
         templates: Templates::of(folder)?,
-        schemas: schemas::Shelf::of(folder, setup)?,
+        schemas: schemas::SchemaSet::of(folder, setup)?,
         addresses: Arc::clone(addresses),
         folder: folder.to_owned(),
         code: file.module.code,
     });
     let kinds = file.kind.into_iter().map(|mut kind| {
-        let ways = &mut kind.connector;
+        let spec = &mut kind.connector;
         for (key, value) in &file.connector {
             if let Some(value) = value.as_str() {
-                ways.namespace = ways.namespace.replace(&format!("{{{key}}}"), value);
+                spec.namespace = spec.namespace.replace(&format!("{{{key}}}"), value);
             }
         }
-        check(ways, &module.templates)
-            .map_err(|told| Error::at(&path, format!("kind {}: {told}", kind.code)))?;
+        check(spec, &module.templates)
+            .map_err(|message| Error::at(&path, format!("kind {}: {message}", kind.code)))?;
         Ok(Kind::new(kind, Arc::clone(&module)))
     });
     kinds.collect()
 }
 
-fn check(ways: &Ways, templates: &Templates) -> Result<(), String> {
-    if ways.local.is_some() {
+fn check(spec: &ConnectorSpec, templates: &Templates) -> Result<(), String> {
+    if spec.local.is_some() {
         return Ok(());
     }
-    if ways.namespace.is_empty() || ways.root.is_empty() {
+    if spec.namespace.is_empty() || spec.root.is_empty() {
         return Err("expected namespace and root".to_owned());
     }
-    if ways.namespace.contains('{') {
-        return Err(format!("{} names a setting that is no text of [connector]", ways.namespace));
+    if spec.namespace.contains('{') {
+        return Err(format!("{} names a setting that is no text of [connector]", spec.namespace));
     }
-    let (asks, serves) = (ways.request.is_some(), ways.serves.is_some());
-    let paired =
-        ways.answer.is_some() == asks && ways.read.is_some() == serves && ways.respond.is_some() == serves;
-    if !paired || !(asks || serves) {
+    let (requests, serves) = (spec.request.is_some(), spec.serves.is_some());
+    let paired = spec.answer.is_some() == requests
+        && spec.read.is_some() == serves
+        && spec.respond.is_some() == serves;
+    if !paired || !(requests || serves) {
         return Err("expected request and answer; or serves, read and respond; or all five".to_owned());
     }
     let named =
-        [(&ways.request, ".xml"), (&ways.respond, ".xml"), (&ways.answer, ".j2"), (&ways.read, ".j2")];
+        [(&spec.request, ".xml"), (&spec.respond, ".xml"), (&spec.answer, ".j2"), (&spec.read, ".j2")];
     for (name, ending) in named {
         match name {
             Some(name) if !name.ends_with(ending) => return Err(format!("{name} should end in {ending}")),

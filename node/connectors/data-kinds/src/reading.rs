@@ -4,7 +4,7 @@
 
 use crate::{
     Error, Incoming,
-    error::cut,
+    error::one_line,
     template::{Templates, failure},
 };
 use minijinja::Value;
@@ -20,50 +20,52 @@ const LINE_MAX: usize = 300;
 const VALUE_MAX: usize = 4_000;
 
 #[derive(Default)]
-struct Made {
+struct AnswerBuilder {
     answer: Answer,
     fields: serde_json::Map<String, serde_json::Value>,
     items: usize,
 }
 
-type Done = Result<(), minijinja::Error>;
+type CallResult = Result<(), minijinja::Error>;
 
 pub(crate) fn read(
     templates: &Templates,
     name: &str,
     mut context: Vec<(&'static str, Value)>,
 ) -> Result<Incoming, Error> {
-    let made = Arc::new(Mutex::new(Made::default()));
-    type Call = fn(&mut Made, &Value, &Value) -> Done;
+    let builder = Arc::new(Mutex::new(AnswerBuilder::default()));
+    type Call = fn(&mut AnswerBuilder, &Value, &Value) -> CallResult;
     let calls: [(&str, Call); 9] = [
-        ("summary", |made, text, _| made.conclude(Outcome::Data, text)),
-        ("no_data", |made, text, _| made.conclude(Outcome::NoData, text)),
-        ("refused", |made, text, _| made.conclude(Outcome::Refused, text)),
-        ("section", Made::section),
-        ("row", Made::row),
-        ("field", Made::field),
-        ("charge", |made, charge, _| typed(charge).map(|charge| made.answer.charges.push(charge))),
-        ("payment", |made, payment, _| typed(payment).map(|payment| made.answer.payments.push(payment))),
-        ("more", |made, more, _| {
-            made.answer.more = more.is_true();
+        ("summary", |builder, text, _| builder.conclude(Outcome::Data, text)),
+        ("no_data", |builder, text, _| builder.conclude(Outcome::NoData, text)),
+        ("refused", |builder, text, _| builder.conclude(Outcome::Refused, text)),
+        ("section", AnswerBuilder::section),
+        ("row", AnswerBuilder::row),
+        ("field", AnswerBuilder::field),
+        ("charge", |builder, charge, _| typed(charge).map(|charge| builder.answer.charges.push(charge))),
+        ("payment", |builder, payment, _| {
+            typed(payment).map(|payment| builder.answer.payments.push(payment))
+        }),
+        ("more", |builder, more, _| {
+            builder.answer.more = more.is_true();
             Ok(())
         }),
     ];
     for (name, call) in calls {
-        let made = Arc::clone(&made);
+        let builder = Arc::clone(&builder);
         let function = move |first: Value, second: Option<Value>| {
-            let mut made = made.lock().unwrap_or_else(PoisonError::into_inner);
-            made.items += 1;
-            if made.items > ITEMS_MAX {
+            let mut builder = builder.lock().unwrap_or_else(PoisonError::into_inner);
+            builder.items += 1;
+            if builder.items > ITEMS_MAX {
                 return Err(failure(format!("в ответе больше {ITEMS_MAX} строк")));
             }
-            call(&mut made, &first, &second.unwrap_or_default()).map(|()| "")
+            call(&mut builder, &first, &second.unwrap_or_default()).map(|()| "")
         };
         context.push((name, Value::from_function(function)));
     }
     templates.run(name, Value::from_pairs(context)).map_err(Error::Unreadable)?;
-    let Made { mut answer, fields, .. } =
-        std::mem::take(&mut *made.lock().unwrap_or_else(PoisonError::into_inner));
+    let AnswerBuilder { mut answer, fields, .. } =
+        std::mem::take(&mut *builder.lock().unwrap_or_else(PoisonError::into_inner));
     if answer.summary.is_empty() {
         return Err(Error::Unreadable(format!("шаблон {name} не нашёл в сообщении ничего знакомого")));
     }
@@ -71,20 +73,20 @@ pub(crate) fn read(
     Ok(Incoming { fields: fields.into(), answer })
 }
 
-impl Made {
-    fn conclude(&mut self, outcome: Outcome, summary: &Value) -> Done {
+impl AnswerBuilder {
+    fn conclude(&mut self, outcome: Outcome, summary: &Value) -> CallResult {
         self.answer.outcome = outcome;
         self.answer.summary = text(summary, LINE_MAX);
         Ok(())
     }
 
-    fn section(&mut self, title: &Value, _: &Value) -> Done {
+    fn section(&mut self, title: &Value, _: &Value) -> CallResult {
         self.answer.sections.push(Section { title: text(title, LINE_MAX), rows: Vec::new() });
         Ok(())
     }
 
     /// A row without a value is left out.
-    fn row(&mut self, label: &Value, value: &Value) -> Done {
+    fn row(&mut self, label: &Value, value: &Value) -> CallResult {
         let section =
             self.answer.sections.last_mut().ok_or_else(|| failure("row() стоит раньше section()"))?;
         let value = text(value, VALUE_MAX);
@@ -94,14 +96,14 @@ impl Made {
         Ok(())
     }
 
-    fn field(&mut self, name: &Value, value: &Value) -> Done {
+    fn field(&mut self, name: &Value, value: &Value) -> CallResult {
         self.fields.insert(text(name, LINE_MAX), text(value, VALUE_MAX).into());
         Ok(())
     }
 }
 
 fn text(value: &Value, chars: usize) -> String {
-    if value.is_none() || value.is_undefined() { String::new() } else { cut(&value.to_string(), chars) }
+    if value.is_none() || value.is_undefined() { String::new() } else { one_line(&value.to_string(), chars) }
 }
 
 fn typed<T: DeserializeOwned>(value: &Value) -> Result<T, minijinja::Error> {

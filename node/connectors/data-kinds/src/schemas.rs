@@ -5,7 +5,7 @@
 //! so versions coexist. The validation library silently skips imports that it cannot find, so this module
 //! follows imports itself.
 
-use crate::{Error, Setup, error::cut, tree};
+use crate::{Error, Setup, error::one_line, tree};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Range,
@@ -19,17 +19,17 @@ const SCHEMA_BYTES_MAX: u64 = 8 * 1024 * 1024;
 /// Limit on the files and folders scanned for one installation.
 const FILES_MAX: usize = 20_000;
 /// Number of validation errors reported for one message.
-const FAULTS_TOLD: usize = 3;
+const ERRORS_REPORTED: usize = 3;
 
 /// The schemas that one module's messages are checked against.
-pub(crate) struct Shelf {
+pub(crate) struct SchemaSet {
     own: BTreeMap<String, PathBuf>,
     installed: Option<PathBuf>,
     optional: bool,
     compiled: Mutex<BTreeMap<String, Arc<XsdValidator>>>,
 }
 
-impl std::fmt::Debug for Shelf {
+impl std::fmt::Debug for SchemaSet {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Shelf")
             .field("own", &self.own)
@@ -38,7 +38,7 @@ impl std::fmt::Debug for Shelf {
     }
 }
 
-impl Shelf {
+impl SchemaSet {
     pub fn of(module: &Path, setup: &Setup) -> Result<Self, Error> {
         let files = crate::entries(module)?.into_iter().filter(|path| is_schema(path));
         let schemas = files.map(|path| Schema::read(&path)).collect::<Result<Vec<_>, _>>()?;
@@ -80,8 +80,9 @@ impl Shelf {
         };
         let document = uppsala::parse(xml).map_err(|error| Error::Invalid(error.to_string()))?;
         let faults = validator.validate(&document);
-        let told: Vec<_> = faults.iter().take(FAULTS_TOLD).map(|fault| cut(&fault.message, 300)).collect();
-        if told.is_empty() { Ok(()) } else { Err(Error::Invalid(told.join("; "))) }
+        let message: Vec<_> =
+            faults.iter().take(ERRORS_REPORTED).map(|fault| one_line(&fault.message, 300)).collect();
+        if message.is_empty() { Ok(()) } else { Err(Error::Invalid(message.join("; "))) }
     }
 }
 
@@ -89,18 +90,18 @@ impl Shelf {
 pub fn check(folder: &Path, xml: &str) -> Result<(), Error> {
     let document = tree::parse(xml).map_err(Error::Unreadable)?;
     let installed = Some(folder.to_owned());
-    let shelf = Shelf { own: BTreeMap::new(), installed, optional: false, compiled: Mutex::default() };
-    shelf.check(document.root_element().tag_name().namespace().unwrap_or_default(), xml)
+    let schemas = SchemaSet { own: BTreeMap::new(), installed, optional: false, compiled: Mutex::default() };
+    schemas.check(document.root_element().tag_name().namespace().unwrap_or_default(), xml)
 }
 
 fn compile(path: &Path) -> Result<XsdValidator, Error> {
     let head = Schema::read(path)?;
     let mut seen = BTreeSet::from([head.path.clone()]);
-    let mut open: Vec<_> = head.links.iter().filter_map(|link| link.beside(path)).collect();
+    let mut open: Vec<_> = head.links.iter().filter_map(|link| link.resolve(path)).collect();
     while let Some(next) = open.pop() {
         let schema = Schema::read(&next)?;
         if seen.insert(schema.path.clone()) {
-            open.extend(schema.links.iter().filter_map(|link| link.beside(&next)));
+            open.extend(schema.links.iter().filter_map(|link| link.resolve(&next)));
         }
     }
     let document = uppsala::parse(&head.text).map_err(|error| Error::at(path, error))?;
@@ -126,7 +127,7 @@ struct Link {
 }
 
 impl Link {
-    fn beside(&self, file: &Path) -> Option<PathBuf> {
+    fn resolve(&self, file: &Path) -> Option<PathBuf> {
         let path = file.parent()?.join(self.location.as_ref()?.replace('\\', "/"));
         Some(path.canonicalize().unwrap_or(path))
     }
@@ -150,8 +151,8 @@ impl Schema {
             .strip_prefix("<?xml ")
             .and_then(|rest| rest.split_once("?>"))
             .map_or(&*text, |(_, rest)| rest);
-        let text = with_patterns_joined(text).map_err(|told| Error::at(path, told))?;
-        let document = tree::parse(&text).map_err(|told| Error::at(path, told))?;
+        let text = with_patterns_joined(text).map_err(|message| Error::at(path, message))?;
+        let document = tree::parse(&text).map_err(|message| Error::at(path, message))?;
         let root = document.root_element();
         if !root.has_tag_name((XS, "schema")) {
             return Err(Error::at(path, "it is no XML schema"));
@@ -210,7 +211,7 @@ fn heads(schemas: &[Schema]) -> impl Iterator<Item = &Schema> {
             .links
             .iter()
             .filter(|link| link.namespace.is_none())
-            .filter_map(|link| link.beside(&schema.path))
+            .filter_map(|link| link.resolve(&schema.path))
     });
     let included: BTreeSet<_> = included.collect();
     schemas.iter().filter(move |schema| !included.contains(&schema.path))
@@ -238,10 +239,10 @@ pub struct Installed {
 pub fn install(from: &Path, to: &Path, wanted: &BTreeSet<String>) -> Result<Installed, Error> {
     let mut done = Installed::default();
     let mut schemas = Vec::new();
-    let (mut open, mut looked) = (crate::entries(from)?, 0);
+    let (mut open, mut scanned) = (crate::entries(from)?, 0);
     while let Some(path) = open.pop() {
-        looked += 1;
-        if looked > FILES_MAX {
+        scanned += 1;
+        if scanned > FILES_MAX {
             return Err(Error::at(
                 from,
                 format!("more than {FILES_MAX} files: name a folder with the schemas alone"),
@@ -294,7 +295,7 @@ fn gather(
         let mut text = schema.text.clone();
         for link in schema.links.iter().rev() {
             let named =
-                link.beside(&schema.path).and_then(|path| schemas.iter().find(|other| other.path == path));
+                link.resolve(&schema.path).and_then(|path| schemas.iter().find(|other| other.path == path));
             let found = match &link.namespace {
                 Some(imported) => {
                     named.filter(|other| other.namespace == *imported).or_else(|| head_of(imported))
@@ -320,7 +321,7 @@ fn gather(
 fn write(files: &[(String, String)], to: &Path) -> Result<usize, String> {
     let put = |folder: &Path| {
         files.iter().rev().try_for_each(|(name, text)| {
-            crate::replace(&folder.join(name), |out| out.write_all(text.as_bytes()))
+            crate::write_atomically(&folder.join(name), |out| out.write_all(text.as_bytes()))
         })
     };
     let trial = to.join(format!("trial-{}", std::process::id()));

@@ -1,6 +1,6 @@
 //! The templates of one module: compiled once, run within bounds. In `*.xml` every value is escaped.
 
-use crate::{Error, error::cut};
+use crate::{Error, error::one_line};
 use minijinja::{AutoEscape, Environment, ErrorKind, Output, State, UndefinedBehavior, Value};
 use std::{io, path::Path};
 
@@ -71,12 +71,12 @@ impl Templates {
         let template = self.0.get_template(name).map_err(|error| error.to_string())?;
         match template.render_captured_to(context, &mut output) {
             Ok(_) => Ok(String::from_utf8_lossy(&output.0).into_owned()),
-            Err(error) => Err(told(&error)),
+            Err(error) => Err(describe_error(&error)),
         }
     }
 }
 
-fn told(error: &minijinja::Error) -> String {
+fn describe_error(error: &minijinja::Error) -> String {
     let mut error = error;
     while let Some(cause) = std::error::Error::source(error).and_then(|cause| cause.downcast_ref()) {
         error = cause;
@@ -85,7 +85,7 @@ fn told(error: &minijinja::Error) -> String {
         (ErrorKind::OutOfFuel, _) => format!("шаблон делает больше {FUEL} шагов"),
         (ErrorKind::WriteFailure, _) => format!("получается больше {OUTPUT_BYTES_MAX} байт"),
         (ErrorKind::UndefinedError, _) => "нет значения".to_owned(),
-        (_, Some(detail)) => cut(detail, 300),
+        (_, Some(detail)) => one_line(detail, 300),
         (kind, None) => kind.to_string(),
     };
     match (error.name(), error.line()) {
@@ -128,7 +128,7 @@ fn escaped(out: &mut Output<'_>, state: &mut State<'_, '_>, value: &Value) -> Re
 
 fn date(text: &str) -> Result<jiff::civil::Date, minijinja::Error> {
     let day = text.get(..10).and_then(|day| day.parse().ok());
-    day.ok_or_else(|| failure(format!("«{}» — не дата", cut(text, 40))))
+    day.ok_or_else(|| failure(format!("«{}» — не дата", one_line(text, 40))))
 }
 
 /// Formats `2026-12-25…` as `25.12.2026`; empty input stays empty.
@@ -147,16 +147,16 @@ fn rubles(kopecks: &Value) -> Result<String, minijinja::Error> {
         return Ok(text);
     }
     let kopecks: i64 =
-        text.trim().parse().map_err(|_| failure(format!("«{}» — не сумма", cut(&text, 40))))?;
+        text.trim().parse().map_err(|_| failure(format!("«{}» — не сумма", one_line(&text, 40))))?;
     let whole = (kopecks.unsigned_abs() / 100).to_string();
-    let mut said = String::from(if kopecks < 0 { "−" } else { "" });
+    let mut output = String::from(if kopecks < 0 { "−" } else { "" });
     for (place, digit) in whole.chars().enumerate() {
         if place > 0 && (whole.len() - place).is_multiple_of(3) {
-            said.push('\u{a0}');
+            output.push('\u{a0}');
         }
-        said.push(digit);
+        output.push(digit);
     }
-    Ok(format!("{said},{:02}\u{a0}₽", kopecks.unsigned_abs() % 100))
+    Ok(format!("{output},{:02}\u{a0}₽", kopecks.unsigned_abs() % 100))
 }
 
 fn digits(text: &str) -> String {

@@ -22,7 +22,7 @@ pub(crate) fn parse(xml: &str) -> Result<roxmltree::Document<'_>, String> {
     let mut reader = quick_xml::Reader::from_str(xml);
     let mut depth = 0_usize;
     loop {
-        match reader.read_event().map_err(|error| crate::error::cut(&error.to_string(), 200))? {
+        match reader.read_event().map_err(|error| crate::error::one_line(&error.to_string(), 200))? {
             Event::Start(_) if depth == DEPTH_MAX => return Err(too_deep()),
             Event::Start(_) => depth += 1,
             Event::End(_) => depth = depth.saturating_sub(1),
@@ -33,7 +33,7 @@ pub(crate) fn parse(xml: &str) -> Result<roxmltree::Document<'_>, String> {
     }
     let options = roxmltree::ParsingOptions { nodes_limit: NODES_MAX, ..Default::default() };
     roxmltree::Document::parse_with_options(xml, options)
-        .map_err(|error| crate::error::cut(&error.to_string(), 200))
+        .map_err(|error| crate::error::one_line(&error.to_string(), 200))
 }
 
 fn too_deep() -> String {

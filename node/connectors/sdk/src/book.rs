@@ -15,7 +15,7 @@ const ITEMS_MAX: usize = 64;
 /// Limit on the total body bytes in one settle call.
 const CALL_BYTES_MAX: usize = 3 * BODY_BYTES_MAX;
 /// How often a verdict is resent after it did not fit into the channel's commit.
-const AGAIN_MAX: u32 = 16;
+const RESENDS_MAX: u32 = 16;
 
 /// A message being processed. `J` is the caller's handle for the running task.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub struct Job<J> {
 }
 
 #[derive(Debug, Clone, PartialEq)]
-struct Unsaid {
+struct Pending {
     verdict: v1::Verdict,
     bytes: usize,
     /// True for a final verdict, which frees its worker; false for a progress report.
@@ -37,10 +37,10 @@ struct Unsaid {
     said: u32,
 }
 
-impl Unsaid {
+impl Pending {
     /// Returns true if sending this verdict should request a new message: it frees a worker and is not a
     /// resend.
-    const fn asks(&self) -> bool {
+    const fn requests_next(&self) -> bool {
         self.ends && self.said == 0
     }
 }
@@ -50,9 +50,9 @@ impl Unsaid {
 pub struct Book<J> {
     pub workers: usize,
     jobs: BTreeMap<String, Job<J>>,
-    unsaid: VecDeque<Unsaid>,
+    unsaid: VecDeque<Pending>,
     /// The settle call in flight, with its verdicts.
-    under_way: Option<(v1::SettleMessagesRequest, Vec<Unsaid>)>,
+    under_way: Option<(v1::SettleMessagesRequest, Vec<Pending>)>,
 }
 
 /// What to do about a delivery.
@@ -103,9 +103,9 @@ impl<J> Book<J> {
     /// Returns the number of messages requested by unsent or unconfirmed verdicts. Their workers are already
     /// reserved.
     pub fn asked_for(&self) -> usize {
-        let under_way = self.under_way.as_ref().map_or(0, |(request, _)| request.take_messages);
-        let waiting = self.unsaid.iter().filter(|unsaid| unsaid.asks()).count();
-        usize::try_from(under_way).unwrap_or(usize::MAX).saturating_add(waiting)
+        let in_flight = self.under_way.as_ref().map_or(0, |(request, _)| request.take_messages);
+        let waiting = self.unsaid.iter().filter(|pending| pending.requests_next()).count();
+        usize::try_from(in_flight).unwrap_or(usize::MAX).saturating_add(waiting)
     }
 
     pub fn is_settling(&self) -> bool {
@@ -122,7 +122,7 @@ impl<J> Book<J> {
             return Taken::NoRoom;
         }
         // A verdict on an older delivery does not count any more.
-        self.unsaid.retain(|unsaid| unsaid.verdict.message_id != id);
+        self.unsaid.retain(|pending| pending.verdict.message_id != id);
         Taken::Begin { stop: before }
     }
 
@@ -138,7 +138,7 @@ impl<J> Book<J> {
         }
         self.jobs.remove(id);
         let bytes = verdict.bytes();
-        self.say(id, token, verdict.said(), (bytes, true));
+        self.enqueue(id, token, verdict.wire_form(), (bytes, true));
         true
     }
 
@@ -148,18 +148,18 @@ impl<J> Book<J> {
         job.reports += 1;
         let token = job.token.clone();
         let said = v1::verdict::Said::Progress(v1::ReportProgress { text });
-        self.say(id, &token, said, (0, false));
+        self.enqueue(id, &token, said, (0, false));
     }
 
-    fn say(&mut self, id: &str, token: &str, said: v1::verdict::Said, (bytes, ends): (usize, bool)) {
+    fn enqueue(&mut self, id: &str, token: &str, said: v1::verdict::Said, (bytes, ends): (usize, bool)) {
         let verdict = v1::Verdict { message_id: id.to_owned(), token: token.to_owned(), said: Some(said) };
-        self.unsaid.push_back(Unsaid { verdict, bytes: bytes.min(BODY_BYTES_MAX), ends, said: 0 });
+        self.unsaid.push_back(Pending { verdict, bytes: bytes.min(BODY_BYTES_MAX), ends, said: 0 });
     }
 
     /// Drops an invalidated delivery and its pending verdicts. Returns its job, which the caller must stop.
     pub fn lost(&mut self, id: &str, token: &str) -> Option<J> {
-        let ours = |unsaid: &Unsaid| unsaid.verdict.message_id == id && unsaid.verdict.token == token;
-        self.unsaid.retain(|unsaid| !ours(unsaid));
+        let ours = |pending: &Pending| pending.verdict.message_id == id && pending.verdict.token == token;
+        self.unsaid.retain(|pending| !ours(pending));
         if self.jobs.get(id).is_some_and(|job| job.token == token) {
             return self.jobs.remove(id).map(|job| job.task);
         }
@@ -176,7 +176,7 @@ impl<J> Book<J> {
         if self.under_way.is_some() || self.unsaid.is_empty() {
             return None;
         }
-        let (mut said, mut bytes): (Vec<Unsaid>, usize) = (Vec::new(), 0);
+        let (mut said, mut bytes): (Vec<Pending>, usize) = (Vec::new(), 0);
         while let Some(next) = self.unsaid.front() {
             // At most one verdict per message in a call: the second could not know the outcome of the first.
             let again = said.iter().any(|one| one.verdict.message_id == next.verdict.message_id);
@@ -186,7 +186,7 @@ impl<J> Book<J> {
             bytes += next.bytes;
             said.extend(self.unsaid.pop_front());
         }
-        let ending = said.iter().filter(|one| one.asks()).count();
+        let ending = said.iter().filter(|one| one.requests_next()).count();
         let request = v1::SettleMessagesRequest {
             verdicts: said.iter().map(|one| one.verdict.clone()).collect(),
             take_messages: if take { u32::try_from(ending).unwrap_or(0) } else { 0 },
@@ -213,7 +213,7 @@ impl<J> Book<J> {
             match result.reason.as_str() {
                 "" => {}
                 // The commit was full, so resend the verdict.
-                "CALL_FULL" if one.said < AGAIN_MAX => {
+                "CALL_FULL" if one.said < RESENDS_MAX => {
                     one.said += 1;
                     self.unsaid.push_front(one);
                 }

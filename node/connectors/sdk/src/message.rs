@@ -94,7 +94,7 @@ impl Verdict {
 
     /// Converts the verdict to its wire form. A verdict that the channel would refuse becomes a failure with
     /// the reason, so that the message eventually reaches an operator.
-    pub(crate) fn said(self) -> v1::verdict::Said {
+    pub(crate) fn wire_form(self) -> v1::verdict::Said {
         use v1::verdict::Said;
         if self.bytes() > BODY_BYTES_MAX {
             let reason = format!("the answer has {} bytes, at most {BODY_BYTES_MAX} are taken", self.bytes());
@@ -194,11 +194,13 @@ mod tests {
 
     #[test]
     fn what_the_channel_would_refuse_is_said_as_a_failure() {
-        let said = Verdict::complete("big", vec![0_u8; BODY_BYTES_MAX + 1]).said();
-        assert!(matches!(&said, Said::Fail(fail) if fail.reason.contains("65537")), "{said:?}");
-        let Said::Reject(reject) = Verdict::reject("я".repeat(3_000)).said() else { panic!("a rejection") };
+        let wire_form = Verdict::complete("big", vec![0_u8; BODY_BYTES_MAX + 1]).wire_form();
+        assert!(matches!(&wire_form, Said::Fail(fail) if fail.reason.contains("65537")), "{wire_form:?}");
+        let Said::Reject(reject) = Verdict::reject("я".repeat(3_000)).wire_form() else {
+            panic!("a rejection")
+        };
         assert_eq!(reject.reason.chars().count(), TEXT_MAX);
-        let Said::Fail(fail) = Verdict::fail("a\u{1b}[31m\nb\0").said() else { panic!("a failure") };
+        let Said::Fail(fail) = Verdict::fail("a\u{1b}[31m\nb\0").wire_form() else { panic!("a failure") };
         assert_eq!(fail.reason, "a [31m\nb ", "what a terminal would show, without what steers it");
         let body = Some(Bytes::from_static(b"<h1>503</h1>"));
         let later = Verdict::Fail {
@@ -207,11 +209,11 @@ mod tests {
             body: body.clone(),
         };
         assert_eq!(later.bytes(), 12);
-        let Said::Fail(fail) = later.said() else { panic!("a failure") };
+        let Said::Fail(fail) = later.wire_form() else { panic!("a failure") };
         assert_eq!((fail.retry_after_ms, fail.body), (3_000, body));
         let other =
             v1::OtherRequest { subject: "две\r\nстроки\u{2028}".into(), ..Default::default() };
-        let Said::Ask(ask) = Verdict::Ask(vec![other]).said() else { panic!("it asks") };
+        let Said::Ask(ask) = Verdict::Ask(vec![other]).wire_form() else { panic!("it asks") };
         assert_eq!(ask.requests[0].subject, "две  строки ", "the channel takes one line");
     }
 }

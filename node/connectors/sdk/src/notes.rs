@@ -31,17 +31,17 @@ impl Notes {
     /// Spawns the batching task; call it within a tokio runtime.
     pub fn new(client: Client, channel: String) -> Self {
         let (sender, waiting) = mpsc::channel(WAITING_MAX);
-        tokio::spawn(carry(client, channel, waiting));
+        tokio::spawn(run_batches(client, channel, waiting));
         Self(sender)
     }
 
     /// Sends a note and waits until it is committed. After an error it may still have been committed;
     /// resending is harmless.
     pub async fn say(&self, note: Said) -> Outcome {
-        let (told, heard) = oneshot::channel();
+        let (reply, replied) = oneshot::channel();
         let ended = || Unnoted("CONNECTOR_ENDS".into());
-        self.0.send((note, told)).await.map_err(|_| ended())?;
-        heard.await.map_err(|_| ended())?
+        self.0.send((note, reply)).await.map_err(|_| ended())?;
+        replied.await.map_err(|_| ended())?
     }
 }
 
@@ -54,10 +54,10 @@ fn bytes(note: &Said) -> usize {
     }
 }
 
-async fn carry(client: Client, channel: String, mut waiting: mpsc::Receiver<Waiting>) {
+async fn run_batches(client: Client, channel: String, mut waiting: mpsc::Receiver<Waiting>) {
     let mut next = VecDeque::new();
     // The number of notes to send singly, to isolate one that made a whole call fail.
-    let mut alone = 0_usize;
+    let mut singles = 0_usize;
     loop {
         if next.is_empty() {
             let Some(first) = waiting.recv().await else { return };
@@ -73,8 +73,8 @@ async fn carry(client: Client, channel: String, mut waiting: mpsc::Receiver<Wait
             sum += bytes(note);
             sum <= CALL_BYTES_MAX
         });
-        let count = if alone > 0 { 1 } else { fitting.count().max(1) };
-        alone = alone.saturating_sub(1);
+        let count = if singles > 0 { 1 } else { fitting.count().max(1) };
+        singles = singles.saturating_sub(1);
         let said: Vec<Waiting> = next.drain(..count).collect();
         let notes = said.iter().map(|(note, _)| v1::MessageNote { said: Some(note.clone()) }).collect();
         match client.call(v1::NoteMessagesRequest { meta: None, channel: channel.clone(), notes }).await {
@@ -90,13 +90,13 @@ async fn carry(client: Client, channel: String, mut waiting: mpsc::Receiver<Wait
                 }
             }
             Err(error) if error.class() == Class::Refused && count > 1 => {
-                alone = count;
+                singles = count;
                 said.into_iter().rev().for_each(|one| next.push_front(one));
             }
             Err(error) => {
                 tracing::debug!(%error, "notes were not taken");
-                for (_, told) in said {
-                    drop(told.send(Err(Unnoted(error.reason().to_owned()))));
+                for (_, reply) in said {
+                    drop(reply.send(Err(Unnoted(error.reason().to_owned()))));
                 }
             }
         }

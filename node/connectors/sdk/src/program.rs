@@ -118,13 +118,13 @@ impl Attachment {
             let stop = CancellationToken::new();
             let mut terminate = signal(SignalKind::terminate()).context("watching SIGTERM")?;
             let mut interrupt = signal(SignalKind::interrupt()).context("watching SIGINT")?;
-            let told = stop.clone();
+            let on_signal = stop.clone();
             tokio::spawn(async move {
                 tokio::select! {
                     _ = terminate.recv() => {}
                     _ = interrupt.recv() => {}
                 }
-                told.cancel();
+                on_signal.cancel();
             });
             life(client, setup, stop).await
         })

@@ -62,7 +62,7 @@ pub(crate) struct Finished {
 }
 
 /// The state of a connector that outlives its streams.
-pub(crate) struct Life<H> {
+pub(crate) struct Runner<H> {
     pub client: Client,
     pub setup: Setup,
     pub handler: Arc<H>,
@@ -77,7 +77,7 @@ pub(crate) struct Life<H> {
 pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: CancellationToken) {
     let (finished, received) = mpsc::channel(FINISHED_MAX);
     let workers = setup.workers.clamp(1, WORKERS_MAX);
-    let mut life = Life {
+    let mut life = Runner {
         client,
         book: Book::new(workers),
         setup,
@@ -114,23 +114,23 @@ pub async fn run<H: Handler>(client: Client, setup: Setup, handler: H, stop: Can
             life.abandon();
             return;
         }
-        let (waited, chance) = (backoff.next_delay(), chance());
+        let (waited, chance) = (backoff.next_delay(), jitter());
         tokio::select! {
             () = stop.cancelled() => {}
-            () = life.rest(waited.mul_f64(0.5 + chance / 2.0)) => {}
+            () = life.wait(waited.mul_f64(0.5 + chance / 2.0)) => {}
         }
     }
 }
 
 /// Returns a random number between 0 and 1.
-fn chance() -> f64 {
+fn jitter() -> f64 {
     let bytes = okno_client::new_request_id().into_bytes();
     f64::from(bytes[15]) / 255.0
 }
 
-impl<H: Handler> Life<H> {
+impl<H: Handler> Runner<H> {
     /// Sleeps while handlers keep running, and collects their verdicts.
-    async fn rest(&mut self, pause: Duration) {
+    async fn wait(&mut self, pause: Duration) {
         let until = tokio::time::Instant::now() + pause;
         while let Ok(Some(finished)) = tokio::time::timeout_at(until, self.received.recv()).await {
             self.note(finished);

@@ -3,7 +3,7 @@
 use crate::{
     book::{Book, Taken},
     message::{Handler, Message, Verdict, Work},
-    runner::{Finished, Life},
+    runner::{Finished, Runner},
 };
 use futures::FutureExt;
 use okno_client::{CallError, Effect, classify, read_error, v1};
@@ -32,7 +32,7 @@ const REPORTS_MAX: u32 = 24;
 /// Capacity of one handler's queue of progress reports.
 const PROGRESS_MAX: usize = 8;
 /// How long the last verdicts may take once all handlers have ended.
-const LAST_WORDS: Duration = Duration::from_secs(2);
+const FINAL_FLUSH: Duration = Duration::from_secs(2);
 
 /// Why a stream ended.
 pub(crate) enum Ended {
@@ -49,7 +49,7 @@ pub(crate) struct Job {
     cancelled: CancellationToken,
     progress: mpsc::Receiver<String>,
     /// When progress was last reported to the cluster.
-    told: Instant,
+    last_report: Instant,
 }
 
 impl Job {
@@ -59,13 +59,13 @@ impl Job {
 }
 
 /// Serves one stream to its end.
-pub(crate) async fn serve<H: Handler>(life: &mut Life<H>) -> Ended {
+pub(crate) async fn serve<H: Handler>(runner: &mut Runner<H>) -> Ended {
     let (up, outbound) = mpsc::channel(UP_MAX);
-    let held = life.book.held();
+    let held = runner.book.held();
     let hello = v1::ConnectorHello {
-        channel: life.setup.channel.clone(),
-        instance: life.setup.instance.clone(),
-        software: life.setup.software.clone(),
+        channel: runner.setup.channel.clone(),
+        instance: runner.setup.instance.clone(),
+        software: runner.setup.software.clone(),
         // A longer list is left out: deliveries that are not held come back when their lease runs out.
         holds: (held.len() <= NAMED_MAX).then_some(v1::DeliveriesHeld { deliveries: held }),
     };
@@ -73,7 +73,7 @@ pub(crate) async fn serve<H: Handler>(life: &mut Life<H>) -> Ended {
     if up.try_send(request(Up::Hello(hello))).is_err() {
         return broken(false, "no room for the first message");
     }
-    let mut down = match life.client.attach_connector(None, ReceiverStream::new(outbound)).await {
+    let mut down = match runner.client.attach_connector(None, ReceiverStream::new(outbound)).await {
         Ok(down) => down,
         Err(error) => return Ended::Refused(error),
     };
@@ -93,7 +93,7 @@ pub(crate) async fn serve<H: Handler>(life: &mut Life<H>) -> Ended {
         gather_until: None,
         leaving: None,
     };
-    session.serve(life, &mut down).await
+    session.serve(runner, &mut down).await
 }
 
 struct Session {
@@ -115,61 +115,61 @@ fn request(message: Up) -> v1::AttachConnectorRequest {
 }
 
 /// The stream cannot go on.
-struct Gone(String);
+struct StreamLost(String);
 
 impl Session {
     async fn serve<H: Handler>(
         &mut self,
-        life: &mut Life<H>,
+        runner: &mut Runner<H>,
         down: &mut Streaming<v1::AttachConnectorResponse>,
     ) -> Ended {
-        match self.begin(life) {
+        match self.begin(runner) {
             Ok(()) => {}
-            Err(Gone(reason)) => return Ended::Broken { served: true, reason },
+            Err(StreamLost(reason)) => return Ended::Broken { served: true, reason },
         }
         let mut beat = tokio::time::interval(self.heartbeat);
         beat.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
-            if self.leaving.is_some() && life.book.is_idle() {
+            if self.leaving.is_some() && runner.book.is_idle() {
                 return Ended::Drained;
             }
-            let (stop, is_leaving) = (life.stop.clone(), self.leaving.is_some());
+            let (stop, is_leaving) = (runner.stop.clone(), self.leaving.is_some());
             let (gathered, leave) = (self.gather_until, self.leaving);
             let turn = tokio::select! {
                 message = down.message() => match message {
                     Ok(Some(response)) => {
                         self.heard = Instant::now();
-                        response.message.map_or(Ok(()), |message| self.on_message(life, message))
+                        response.message.map_or(Ok(()), |message| self.on_message(runner, message))
                     }
-                    Ok(None) if self.leaving.is_some() => return self.left(life),
-                    Ok(None) => Err(Gone("the node closed the stream".into())),
+                    Ok(None) if self.leaving.is_some() => return self.left(runner),
+                    Ok(None) => Err(StreamLost("the node closed the stream".into())),
                     Err(status) => {
                         let error = read_error(&status);
                         // The cluster refused the verdicts as a whole and would do so again, so drop them.
                         // Errors from a proxy or the transport are not refusals; those verdicts are resent.
-                        if classify(&status, Effect::Mutates).is_judged() && life.book.is_settling() {
-                            let dropped = life.book.refused();
+                        if classify(&status, Effect::Mutates).is_judged() && runner.book.is_settling() {
+                            let dropped = runner.book.refused();
                             tracing::warn!(dropped, %error, "verdicts were refused and are given up");
                         }
-                        Err(Gone(error.to_string()))
+                        Err(StreamLost(error.to_string()))
                     }
                 },
-                Some(finished) = life.received.recv() => {
-                    life.note(finished);
+                Some(finished) = runner.received.recv() => {
+                    runner.note(finished);
                     self.gather();
                     Ok(())
                 }
-                () = at(gathered) => self.flush(life),
-                _ = beat.tick() => self.on_beat(life),
-                () = stop.cancelled(), if !is_leaving => self.leave(life),
+                () = at(gathered) => self.flush(runner),
+                _ = beat.tick() => self.on_beat(runner),
+                () = stop.cancelled(), if !is_leaving => self.leave(runner),
                 () = at(leave) => {
-                    if !self.let_go(life) {
+                    if !self.cancel_jobs(runner) {
                         return Ended::Broken { served: true, reason: "the last verdicts were not taken".into() };
                     }
-                    self.flush(life)
+                    self.flush(runner)
                 }
             };
-            if let Err(Gone(reason)) = turn {
+            if let Err(StreamLost(reason)) = turn {
                 return Ended::Broken { served: true, reason };
             }
         }
@@ -177,36 +177,36 @@ impl Session {
 
     /// Starts a stream: resends what the previous one left unconfirmed, keeps the running jobs and gives
     /// credit.
-    fn begin<H>(&mut self, life: &mut Life<H>) -> Result<(), Gone> {
-        if let Some(again) = life.book.settle_again() {
+    fn begin<H>(&mut self, runner: &mut Runner<H>) -> Result<(), StreamLost> {
+        if let Some(again) = runner.book.settle_again() {
             self.send(Up::Settle(again))?;
         }
-        for (id, job) in life.book.jobs() {
+        for (id, job) in runner.book.jobs() {
             if !job.heard {
                 let name = v1::DeliveryName { message_id: id.clone(), token: job.token.clone() };
                 self.acknowledged.push(name);
             }
         }
-        let free = life.book.free().saturating_sub(life.book.asked_for());
-        if free > 0 && !life.stop.is_cancelled() {
+        let free = runner.book.free().saturating_sub(runner.book.asked_for());
+        if free > 0 && !runner.stop.is_cancelled() {
             self.give_credit(free)?;
         }
-        self.flush(life)
+        self.flush(runner)
     }
 
-    fn give_credit(&self, messages: usize) -> Result<(), Gone> {
+    fn give_credit(&self, messages: usize) -> Result<(), StreamLost> {
         let messages = u32::try_from(messages).unwrap_or(u32::MAX);
         self.send(Up::Credit(v1::ConnectorCredit { messages, bytes: 0 }))
     }
 
-    fn on_message<H: Handler>(&mut self, life: &mut Life<H>, message: Down) -> Result<(), Gone> {
+    fn on_message<H: Handler>(&mut self, runner: &mut Runner<H>, message: Down) -> Result<(), StreamLost> {
         match message {
-            Down::Delivery(delivery) => self.take(life, delivery),
+            Down::Delivery(delivery) => self.take(runner, delivery),
             Down::Settled(settled) => {
-                for (id, reason) in life.book.settled(&settled.results) {
+                for (id, reason) in runner.book.settled(&settled.results) {
                     tracing::info!(message = id, reason, "a verdict does not count");
                 }
-                if life.book.has_unsaid() {
+                if runner.book.has_unsaid() {
                     self.gather();
                 }
                 Ok(())
@@ -214,13 +214,13 @@ impl Session {
             Down::End(end) => {
                 tracing::info!(message = end.message_id, reason = end.reason, "a delivery counts no longer");
                 if end.reason == WITHDRAWN {
-                    return self.give_up(life, end);
+                    return self.give_up(runner, end);
                 }
-                let asked_for = life.book.asked_for();
-                let stopped = life.book.lost(&end.message_id, &end.token).inspect(Job::stop);
+                let asked_for = runner.book.asked_for();
+                let stopped = runner.book.lost(&end.message_id, &end.token).inspect(Job::stop);
                 // The worker is free, but no verdict will request the next message, because it was never made
                 // or was dropped.
-                let freed = stopped.is_some() || life.book.asked_for() < asked_for;
+                let freed = stopped.is_some() || runner.book.asked_for() < asked_for;
                 if freed && self.leaving.is_none() { self.give_credit(1) } else { Ok(()) }
             }
             Down::State(state) => {
@@ -233,21 +233,25 @@ impl Session {
 
     /// Handles a withdrawn message, which the connector holds until it settles it. Stops the handler and
     /// gives the message back at once instead of waiting for the lease to expire.
-    fn give_up<H: Handler>(&mut self, life: &mut Life<H>, end: v1::DeliveryEnd) -> Result<(), Gone> {
-        let job = life.book.jobs().find(|(id, job)| **id == end.message_id && job.token == end.token);
+    fn give_up<H: Handler>(
+        &mut self,
+        runner: &mut Runner<H>,
+        end: v1::DeliveryEnd,
+    ) -> Result<(), StreamLost> {
+        let job = runner.book.jobs().find(|(id, job)| **id == end.message_id && job.token == end.token);
         if let Some((_, job)) = job {
             job.task.stop();
             let verdict = Verdict::fail("whoever asked needs it no longer");
-            life.note(Finished { id: end.message_id, token: end.token, verdict });
+            runner.note(Finished { id: end.message_id, token: end.token, verdict });
             self.gather();
         }
         Ok(())
     }
 
-    fn take<H: Handler>(&mut self, life: &mut Life<H>, delivery: v1::Delivery) -> Result<(), Gone> {
+    fn take<H: Handler>(&mut self, runner: &mut Runner<H>, delivery: v1::Delivery) -> Result<(), StreamLost> {
         let (id, token) = (delivery.message_id.clone(), delivery.token.clone());
         let name = v1::DeliveryName { message_id: id.clone(), token: token.clone() };
-        match life.book.take(&id, &token) {
+        match runner.book.take(&id, &token) {
             Taken::NoRoom => {
                 // Without an acknowledgement, it is redelivered to another process.
                 tracing::warn!(message = id, "more messages came than there are workers");
@@ -258,8 +262,8 @@ impl Session {
                 if let Some(older) = stop {
                     older.stop();
                 }
-                let job = begin_job(life, delivery);
-                life.book.began(id, token, job);
+                let job = begin_job(runner, delivery);
+                runner.book.began(id, token, job);
             }
         }
         self.acknowledged.push(name);
@@ -272,7 +276,7 @@ impl Session {
     }
 
     /// Sends the batched verdicts and acknowledgements.
-    fn flush<H>(&mut self, life: &mut Life<H>) -> Result<(), Gone> {
+    fn flush<H>(&mut self, runner: &mut Runner<H>) -> Result<(), StreamLost> {
         self.gather_until = None;
         let frame = v1::SettleMessagesRequest {
             meta: Some(v1::RequestMeta {
@@ -280,11 +284,11 @@ impl Session {
                 attempt: 1,
                 ..Default::default()
             }),
-            channel: life.setup.channel.clone(),
-            instance: life.setup.instance.clone(),
+            channel: runner.setup.channel.clone(),
+            instance: runner.setup.instance.clone(),
             ..Default::default()
         };
-        if let Some(settle) = life.book.settle(frame, self.leaving.is_none()) {
+        if let Some(settle) = runner.book.settle(frame, self.leaving.is_none()) {
             // What is settled need not be acknowledged.
             self.acknowledged.retain(|name| !settle.verdicts.iter().any(|v| v.message_id == name.message_id));
             self.send(Up::Settle(settle))?;
@@ -292,7 +296,7 @@ impl Session {
         if !self.acknowledged.is_empty() {
             let count = self.acknowledged.len().min(NAMED_MAX);
             let deliveries: Vec<v1::DeliveryName> = self.acknowledged.drain(..count).collect();
-            for (id, job) in life.book.jobs() {
+            for (id, job) in runner.book.jobs() {
                 job.heard |= deliveries.iter().any(|name| name.message_id == *id && name.token == job.token);
             }
             self.send(Up::Acknowledgement(v1::ConnectorAcknowledgement { deliveries }))?;
@@ -304,14 +308,14 @@ impl Session {
     }
 
     /// Checks that the node is alive, then sends a heartbeat and queues progress reports for long jobs.
-    fn on_beat<H>(&mut self, life: &mut Life<H>) -> Result<(), Gone> {
+    fn on_beat<H>(&mut self, runner: &mut Runner<H>) -> Result<(), StreamLost> {
         if self.heard.elapsed() > self.heartbeat * 3 {
-            return Err(Gone("nothing was heard of the node for three heartbeats".into()));
+            return Err(StreamLost("nothing was heard of the node for three heartbeats".into()));
         }
         self.beats += 1;
         self.send(Up::Heartbeat(v1::ConnectorHeartbeat { sequence: self.beats }))?;
-        self.report(&mut life.book);
-        if life.book.has_unsaid() && !life.book.is_settling() {
+        self.report(&mut runner.book);
+        if runner.book.has_unsaid() && !runner.book.is_settling() {
             self.gather();
         }
         Ok(())
@@ -320,13 +324,13 @@ impl Session {
     fn report(&self, book: &mut Book<Job>) {
         let mut reports = Vec::new();
         for (id, job) in book.jobs() {
-            let mut said = None;
+            let mut latest = None;
             while let Ok(text) = job.task.progress.try_recv() {
-                said = Some(text);
+                latest = Some(text);
             }
-            let due = job.task.told.elapsed() > self.work_within / 3 && job.reports < REPORTS_MAX;
-            if let Some(text) = said.or_else(|| due.then(String::new)) {
-                job.task.told = Instant::now();
+            let due = job.task.last_report.elapsed() > self.work_within / 3 && job.reports < REPORTS_MAX;
+            if let Some(text) = latest.or_else(|| due.then(String::new)) {
+                job.task.last_report = Instant::now();
                 reports.push((id.clone(), text));
             }
         }
@@ -336,17 +340,17 @@ impl Session {
     }
 
     /// Begins shutdown: takes no more messages and gives handlers time to finish.
-    fn leave<H>(&mut self, life: &mut Life<H>) -> Result<(), Gone> {
-        self.leaving = Some(Moment::now() + life.setup.drain);
-        tracing::info!(channel = life.setup.channel, "the connector ends: what it has is settled first");
+    fn leave<H>(&mut self, runner: &mut Runner<H>) -> Result<(), StreamLost> {
+        self.leaving = Some(Moment::now() + runner.setup.drain);
+        tracing::info!(channel = runner.setup.channel, "the connector ends: what it has is settled first");
         self.send(Up::Goodbye(v1::ConnectorGoodbye {}))
     }
 
     /// Cancels the handlers still running at the shutdown deadline; returns false if there were none. No
     /// verdicts are sent, because the external system did not fail and the node redelivers at once what a
     /// stream holds after its goodbye.
-    fn let_go<H: Handler>(&mut self, life: &mut Life<H>) -> bool {
-        let left: Vec<(String, String)> = life
+    fn cancel_jobs<H: Handler>(&mut self, runner: &mut Runner<H>) -> bool {
+        let left: Vec<(String, String)> = runner
             .book
             .jobs()
             .map(|(id, job)| {
@@ -359,23 +363,23 @@ impl Session {
         }
         for (id, token) in left {
             tracing::info!(message = id, "given back: the connector was told to end");
-            let _stopped = life.book.lost(&id, &token);
+            let _stopped = runner.book.lost(&id, &token);
         }
-        self.leaving = Some(Moment::now() + LAST_WORDS);
+        self.leaving = Some(Moment::now() + FINAL_FLUSH);
         true
     }
 
     /// The node has ended the stream after our goodbye.
-    fn left<H>(&self, life: &Life<H>) -> Ended {
-        if life.book.is_idle() {
+    fn left<H>(&self, runner: &Runner<H>) -> Ended {
+        if runner.book.is_idle() {
             return Ended::Drained;
         }
         Ended::Broken { served: true, reason: "the node closed the stream before all was said".into() }
     }
 
-    fn send(&self, message: Up) -> Result<(), Gone> {
+    fn send(&self, message: Up) -> Result<(), StreamLost> {
         // A full queue means that the node is not reading, so treat the stream as lost.
-        self.up.try_send(request(message)).map_err(|_| Gone("the node takes nothing".into()))
+        self.up.try_send(request(message)).map_err(|_| StreamLost("the node takes nothing".into()))
     }
 }
 
@@ -393,11 +397,11 @@ async fn at(moment: Option<Moment>) {
 }
 
 /// Spawns a handler. It either sends its verdict or is dropped when the delivery is lost.
-fn begin_job<H: Handler>(life: &Life<H>, delivery: v1::Delivery) -> Job {
+fn begin_job<H: Handler>(runner: &Runner<H>, delivery: v1::Delivery) -> Job {
     let (progress, reports) = mpsc::channel(PROGRESS_MAX);
     let cancelled = CancellationToken::new();
     let (id, token) = (delivery.message_id.clone(), delivery.token.clone());
-    let (handler, finished) = (life.handler.clone(), life.finished.clone());
+    let (handler, finished) = (runner.handler.clone(), runner.finished.clone());
     let left = delivery.left.clone().map(|body| (delivery.outside_id.clone(), body));
     let work = Work { progress, cancelled: cancelled.clone(), token: token.clone(), left };
     let stopped = cancelled.clone();
@@ -410,5 +414,5 @@ fn begin_job<H: Handler>(life: &Life<H>, delivery: v1::Delivery) -> Job {
         // The receiver lives as long as the connector.
         let _closed = finished.send(Finished { id, token, verdict }).await;
     });
-    Job { cancelled, progress: reports, told: Instant::now() }
+    Job { cancelled, progress: reports, last_report: Instant::now() }
 }

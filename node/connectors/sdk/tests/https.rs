@@ -58,9 +58,9 @@ impl Authority {
 
 /// What the server does with one connection.
 #[derive(Debug, Clone)]
-enum Manner {
+enum Behaviour {
     /// Sends exactly this after the request and closes.
-    Say(String),
+    Send(String),
     /// Sends this text a few bytes at a time, with pauses.
     Drip(String, Duration),
     /// Reads the request and never responds.
@@ -74,7 +74,7 @@ enum Manner {
 /// A test server that reports the requests it receives.
 struct Server {
     port: u16,
-    asked: mpsc::UnboundedReceiver<(String, Vec<u8>)>,
+    requests: mpsc::UnboundedReceiver<(String, Vec<u8>)>,
     connections: Arc<AtomicUsize>,
 }
 
@@ -97,7 +97,7 @@ async fn read_request(stream: &mut TlsStream<tokio::net::TcpStream>) -> Option<(
 }
 
 impl Server {
-    async fn start(folder: &Path, clients: &Authority, manner: Manner) -> Self {
+    async fn start(folder: &Path, clients: &Authority, behaviour: Behaviour) -> Self {
         let mut roots = RootCertStore::empty();
         roots
             .add(CertificateDer::from_pem_slice(clients.pem.as_bytes()).expect("PEM"))
@@ -118,38 +118,38 @@ impl Server {
         let acceptor = TlsAcceptor::from(Arc::new(config));
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.expect("a port");
         let port = listener.local_addr().expect("bound").port();
-        let (tell, asked) = mpsc::unbounded_channel();
+        let (report, requests) = mpsc::unbounded_channel();
         let connections = Arc::new(AtomicUsize::new(0));
         let count = connections.clone();
         tokio::spawn(async move {
             while let Ok((tcp, _)) = listener.accept().await {
                 count.fetch_add(1, Ordering::SeqCst);
-                tokio::spawn(serve(acceptor.clone(), tcp, manner.clone(), tell.clone()));
+                tokio::spawn(serve(acceptor.clone(), tcp, behaviour.clone(), report.clone()));
             }
         });
-        Self { port, asked, connections }
+        Self { port, requests, connections }
     }
 }
 
 async fn serve(
     acceptor: TlsAcceptor,
     tcp: tokio::net::TcpStream,
-    manner: Manner,
-    tell: mpsc::UnboundedSender<(String, Vec<u8>)>,
+    behaviour: Behaviour,
+    report: mpsc::UnboundedSender<(String, Vec<u8>)>,
 ) {
-    if matches!(manner, Manner::Drop) {
+    if matches!(behaviour, Behaviour::Drop) {
         return;
     }
     // The handshake fails for an unknown client.
     let Ok(mut stream) = acceptor.accept(tcp).await else { return };
     let Some(request) = read_request(&mut stream).await else { return };
-    let _ended = tell.send(request);
-    match manner {
-        Manner::Say(text) => {
+    let _ended = report.send(request);
+    match behaviour {
+        Behaviour::Send(text) => {
             let _gone = stream.write_all(text.as_bytes()).await;
             let _gone = stream.shutdown().await;
         }
-        Manner::Drip(text, pause) => {
+        Behaviour::Drip(text, pause) => {
             for piece in text.as_bytes().chunks(8) {
                 if stream.write_all(piece).await.is_err() || stream.flush().await.is_err() {
                     return;
@@ -157,12 +157,12 @@ async fn serve(
                 tokio::time::sleep(pause).await;
             }
         }
-        Manner::Hang => std::future::pending().await,
-        Manner::Cut(text) => {
+        Behaviour::Hang => std::future::pending().await,
+        Behaviour::Cut(text) => {
             let _gone = stream.write_all(text.as_bytes()).await;
             let _gone = stream.flush().await;
         }
-        Manner::Drop => {}
+        Behaviour::Drop => {}
     }
 }
 
@@ -198,8 +198,8 @@ impl Bench {
         HttpsConnector::new(settings.service).expect("good certificates")
     }
 
-    async fn server(&self, manner: Manner) -> Server {
-        Server::start(self.folder.path(), &self.ours, manner).await
+    async fn server(&self, behaviour: Behaviour) -> Server {
+        Server::start(self.folder.path(), &self.ours, behaviour).await
     }
 }
 
@@ -217,7 +217,7 @@ fn message() -> Message {
     }
 }
 
-async fn ask(connector: &HttpsConnector) -> Verdict {
+async fn deliver(connector: &HttpsConnector) -> Verdict {
     connector.handle(message(), Work::detached()).await
 }
 
@@ -237,14 +237,14 @@ const USUAL: (u64, usize) = (5_000, 65_536);
 async fn a_message_is_one_request_and_its_answer_comes_as_it_was_given() {
     let bench = Bench::new();
     let body = "ответ\r\n\r\nHTTP/1.1 200 OK";
-    let said = answer("200 OK\r\nIdempotency-Key: case-1.2", body);
-    let mut server = bench.server(Manner::Say(said)).await;
+    let response = answer("200 OK\r\nIdempotency-Key: case-1.2", body);
+    let mut server = bench.server(Behaviour::Send(response)).await;
     let connector = bench.connector(server.port, USUAL);
     assert_eq!(
-        ask(&connector).await,
+        deliver(&connector).await,
         Verdict::complete(format!("HTTP 200, {} bytes", body.len()), body.as_bytes().to_vec())
     );
-    let (head, sent) = server.asked.recv().await.expect("it was asked");
+    let (head, sent) = server.requests.recv().await.expect("it was asked");
     assert_eq!(sent, "<запрос/>".as_bytes());
     for line in [
         "post /ask?v=1 http/1.1",
@@ -256,13 +256,13 @@ async fn a_message_is_one_request_and_its_answer_comes_as_it_was_given() {
     ] {
         assert!(head.lines().any(|own| own == line), "{line}\n{head}");
     }
-    assert!(server.asked.try_recv().is_err(), "once");
+    assert!(server.requests.try_recv().is_err(), "once");
 }
 
 #[tokio::test]
 async fn tls_reaches_the_service_through_a_proxy() {
     let bench = Bench::new();
-    let server = bench.server(Manner::Say(answer("200 OK", "x"))).await;
+    let server = bench.server(Behaviour::Send(answer("200 OK", "x"))).await;
     let (proxy, heads) = tunnelling_proxy(server.port).await;
     bench.connector(server.port, USUAL);
     let file = bench.folder.path().join("connector.toml");
@@ -274,12 +274,12 @@ async fn tls_reaches_the_service_through_a_proxy() {
 
     let (settings, proxy) = settings::load_with_proxy(&file).expect("a good file");
     let connector = HttpsConnector::with_proxy(settings.service, proxy).expect("good certificates");
-    assert!(matches!(ask(&connector).await, Verdict::Complete { .. }));
+    assert!(matches!(deliver(&connector).await, Verdict::Complete { .. }));
     let head = heads.await.expect("the proxy was used");
     assert!(head.starts_with(&format!("CONNECT 127.0.0.1:{} ", server.port)), "{head}");
     assert!(head.contains("Basic bWZjOnNlY3JldA=="), "{head}");
     // The proxy has served its only connection.
-    assert!(failed(&ask(&connector).await).starts_with("no connection: the proxy"));
+    assert!(failed(&deliver(&connector).await).starts_with("no connection: the proxy"));
 }
 
 /// Starts a proxy that tunnels one connection to `port`. Returns its own port and the head of the CONNECT request.
@@ -305,51 +305,54 @@ async fn a_server_that_drops_or_breaks_off_is_a_failure() {
     let bench = Bench::new();
     let whole = answer("200 OK", "0123456789");
     let cases = [
-        (Manner::Drop, "TLS"),
-        (Manner::Say(String::new()), "broke off"),
+        (Behaviour::Drop, "TLS"),
+        (Behaviour::Send(String::new()), "broke off"),
         // Ten bytes were promised.
-        (Manner::Say(whole[..whole.len() - 4].to_owned()), "broke off"),
+        (Behaviour::Send(whole[..whole.len() - 4].to_owned()), "broke off"),
         // The body ends with the connection, but without TLS's close_notify.
-        (Manner::Cut("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n0123".to_owned()), "broke off"),
-        (Manner::Say("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\n01".to_owned()), "broke off"),
+        (Behaviour::Cut("HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n0123".to_owned()), "broke off"),
+        (
+            Behaviour::Send("HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\n01".to_owned()),
+            "broke off",
+        ),
     ];
-    for (manner, expected) in cases {
-        let server = bench.server(manner.clone()).await;
-        let verdict = ask(&bench.connector(server.port, USUAL)).await;
-        assert!(failed(&verdict).contains(expected), "{manner:?}: {verdict:?}");
+    for (behaviour, expected) in cases {
+        let server = bench.server(behaviour.clone()).await;
+        let verdict = deliver(&bench.connector(server.port, USUAL)).await;
+        assert!(failed(&verdict).contains(expected), "{behaviour:?}: {verdict:?}");
     }
     // Nothing listens on this port. It stays bound, so that no other test takes it.
     let closed = tokio::net::TcpSocket::new_v4().expect("a socket");
     closed.bind((Ipv4Addr::LOCALHOST, 0).into()).expect("a port");
     let port = closed.local_addr().expect("bound").port();
-    assert!(failed(&ask(&bench.connector(port, USUAL)).await).contains("no connection"));
+    assert!(failed(&deliver(&bench.connector(port, USUAL)).await).contains("no connection"));
 }
 
 #[tokio::test]
 async fn a_server_that_delays_is_given_up_in_time() {
     let bench = Bench::new();
     let slow = answer("200 OK", &"x".repeat(4_000));
-    for manner in [Manner::Hang, Manner::Drip(slow, Duration::from_millis(50))] {
-        let server = bench.server(manner).await;
+    for behaviour in [Behaviour::Hang, Behaviour::Drip(slow, Duration::from_millis(50))] {
+        let server = bench.server(behaviour).await;
         let began = Instant::now();
-        let verdict = ask(&bench.connector(server.port, (400, 65_536))).await;
+        let verdict = deliver(&bench.connector(server.port, (400, 65_536))).await;
         assert!(failed(&verdict).contains("no answer within"), "{verdict:?}");
         assert!(began.elapsed() < Duration::from_secs(10), "{:?}", began.elapsed());
     }
     // One that is merely slow is waited for.
-    let server = bench.server(Manner::Drip(answer("200 OK", "late"), Duration::from_millis(20))).await;
-    assert!(matches!(ask(&bench.connector(server.port, USUAL)).await, Verdict::Complete { .. }));
+    let server = bench.server(Behaviour::Drip(answer("200 OK", "late"), Duration::from_millis(20))).await;
+    assert!(matches!(deliver(&bench.connector(server.port, USUAL)).await, Verdict::Complete { .. }));
 }
 
 #[tokio::test]
 async fn a_server_that_repeats_itself_answers_once() {
     let bench = Bench::new();
     let first = answer("200 OK", "first");
-    let server = bench.server(Manner::Say(format!("{first}{}", answer("200 OK", "second")))).await;
+    let server = bench.server(Behaviour::Send(format!("{first}{}", answer("200 OK", "second")))).await;
     let connector = bench.connector(server.port, USUAL);
     for _ in 0..3 {
         // What is left over on a connection is nobody's answer: each request has its own.
-        let verdict = ask(&connector).await;
+        let verdict = deliver(&connector).await;
         let Verdict::Complete { body: Some(body), .. } = &verdict else { panic!("{verdict:?}") };
         assert_eq!(body.as_ref(), b"first");
     }
@@ -370,22 +373,22 @@ async fn a_server_that_lies_is_not_believed() {
         ("HTTP/1.1 200 OK\r\nContent-Length: 5\r\nContent-Length: 7\r\n\r\n12345".to_owned(), "broke off"),
         (format!("HTTP/1.1 200 OK\r\n{many}Content-Length: 1\r\n\r\nx"), "broke off"),
     ];
-    for (said, expected) in cases {
-        let server = bench.server(Manner::Say(said.clone())).await;
-        let verdict = ask(&bench.connector(server.port, (5_000, 100))).await;
-        let shown: String = said.chars().take(80).collect();
-        assert!(failed(&verdict).contains(expected), "{shown}: {verdict:?}");
+    for (response, expected) in cases {
+        let server = bench.server(Behaviour::Send(response.clone())).await;
+        let verdict = deliver(&bench.connector(server.port, (5_000, 100))).await;
+        let excerpt: String = response.chars().take(80).collect();
+        assert!(failed(&verdict).contains(expected), "{excerpt}: {verdict:?}");
     }
     // A 503 is retried after `Retry-After`; a 422 is rejected.
-    let server = bench.server(Manner::Say(answer("503 Busy\r\nRetry-After: 30", "<h1>busy</h1>"))).await;
-    let verdict = ask(&bench.connector(server.port, USUAL)).await;
+    let server = bench.server(Behaviour::Send(answer("503 Busy\r\nRetry-After: 30", "<h1>busy</h1>"))).await;
+    let verdict = deliver(&bench.connector(server.port, USUAL)).await;
     assert!(
         matches!(&verdict, Verdict::Fail { retry_after: Some(after), body: Some(body), .. }
             if after.as_secs() == 30 && body == "<h1>busy</h1>"),
         "{verdict:?}"
     );
-    let server = bench.server(Manner::Say(answer("422 No", "why not"))).await;
-    let verdict = ask(&bench.connector(server.port, USUAL)).await;
+    let server = bench.server(Behaviour::Send(answer("422 No", "why not"))).await;
+    let verdict = deliver(&bench.connector(server.port, USUAL)).await;
     assert_eq!(
         verdict,
         Verdict::Reject { reason: "HTTP 422, 7 bytes".into(), body: Some(b"why not".as_slice().into()) }
@@ -398,19 +401,19 @@ async fn certificates_are_checked_on_both_sides() {
     let path = bench.folder.path();
     // Ours is of an authority the service does not know.
     Authority::new("nobody").issue(path, "client", ExtendedKeyUsagePurpose::ClientAuth);
-    let mut server = bench.server(Manner::Say(answer("200 OK", "x"))).await;
-    let verdict = ask(&bench.connector(server.port, USUAL)).await;
+    let mut server = bench.server(Behaviour::Send(answer("200 OK", "x"))).await;
+    let verdict = deliver(&bench.connector(server.port, USUAL)).await;
     failed(&verdict);
-    assert!(server.asked.try_recv().is_err(), "nothing was sent to it");
+    assert!(server.requests.try_recv().is_err(), "nothing was sent to it");
     // Theirs is of an authority we do not know, under the name of the one we do.
     bench.ours.issue(path, "client", ExtendedKeyUsagePurpose::ClientAuth);
     Authority::new("service").issue(path, "server", ExtendedKeyUsagePurpose::ServerAuth);
-    let mut server = bench.server(Manner::Say(answer("200 OK", "x"))).await;
-    let verdict = ask(&bench.connector(server.port, USUAL)).await;
+    let mut server = bench.server(Behaviour::Send(answer("200 OK", "x"))).await;
+    let verdict = deliver(&bench.connector(server.port, USUAL)).await;
     assert!(failed(&verdict).starts_with("TLS"), "{verdict:?}");
-    assert!(server.asked.try_recv().is_err(), "nothing was sent to it");
+    assert!(server.requests.try_recv().is_err(), "nothing was sent to it");
     // And all is well again with the right one.
     bench.service.issue(path, "server", ExtendedKeyUsagePurpose::ServerAuth);
-    let server = bench.server(Manner::Say(answer("200 OK", "x"))).await;
-    assert!(matches!(ask(&bench.connector(server.port, USUAL)).await, Verdict::Complete { .. }));
+    let server = bench.server(Behaviour::Send(answer("200 OK", "x"))).await;
+    assert!(matches!(deliver(&bench.connector(server.port, USUAL)).await, Verdict::Complete { .. }));
 }

@@ -3,10 +3,10 @@
 //! from the repository root.
 
 use anyhow::{Context as _, Result, bail, ensure};
-use okno_data_kinds::{About, Kinds};
+use okno_data_kinds::{Kinds, MessageInfo};
 use okno_smev::{
     canonical, dsig,
-    envelope::{Attached, Queue, Request, Response, Unsigned, Way, Writer},
+    envelope::{Attached, Queue, Request, Response, Transport, Unsigned, Writer},
     ids, xml,
 };
 use okno_templates::payment::{self, Account};
@@ -90,10 +90,11 @@ fn envelopes(folder: &Path) -> Result<Outcomes> {
             name: "Справка № 1.pdf".into(),
             media_type: "application/pdf".into(),
             signature: vec![1],
-            way,
+            transport: way,
         }]
     };
-    let (within, by_ftp) = (file(Way::Within(vec![2])), file(Way::Ftp { uuid: id.clone(), digest: [3; 32] }));
+    let (within, by_ftp) =
+        (file(Transport::Within(vec![2])), file(Transport::Ftp { uuid: id.clone(), digest: [3; 32] }));
     let personal =
         dsig::signature(&dsig::signed_info(xml::parse(CONTENT.as_bytes())?.root_element())?, &[0; 64], &[0]);
     let plain = Request { id: &id, content: CONTENT, ..Request::default() };
@@ -136,7 +137,7 @@ fn modules(folder: &Path) -> Result<Outcomes> {
     let setup =
         okno_data_kinds::Setup { modules, schemas: Some(installed.path().to_owned()), ..Default::default() };
     let kinds = Kinds::open(&setup)?;
-    let travelling = || kinds.iter().filter(|kind| kind.asks() && !kind.brings_schema());
+    let travelling = || kinds.iter().filter(|kind| kind.can_request() && !kind.bundles_schema());
     okno_data_kinds::schemas::install(
         folder,
         installed.path(),
@@ -144,7 +145,7 @@ fn modules(folder: &Path) -> Result<Outcomes> {
     )?;
     let now = jiff::Timestamp::now();
     let (about, all, mut outcomes) =
-        (About { id: ids::fresh(now, false), now, test: false }, files(folder)?, Outcomes::new());
+        (MessageInfo { id: ids::fresh(now, false), now, test: false }, files(folder)?, Outcomes::new());
     for kind in travelling() {
         let marks =
             [format!("targetNamespace=\"{}\"", kind.namespace()), format!("name=\"{}\"", kind.root())];

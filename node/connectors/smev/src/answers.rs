@@ -2,11 +2,11 @@
 //! own status.
 
 use crate::{
-    Connector, Later,
+    Connector, Transient,
     fault::{Fault, Reaction},
     ids,
-    receive::{Came, TEXT_MAX, UNREADABLE, as_signed, content},
-    xml::{self, Wrong},
+    receive::{TEXT_MAX, UNREADABLE, VerifiedMessage, as_signed, content},
+    xml::{self, Invalid},
 };
 use okno_client::{
     state::{Answer, Outcome},
@@ -24,47 +24,50 @@ const FINAL: &[&str] = &[
     "doesNotExist",
 ];
 
-fn said(outcome: Outcome, summary: String) -> Answer {
+fn answer_with(outcome: Outcome, summary: String) -> Answer {
     Answer { outcome, summary, ..Answer::default() }
 }
 
 impl Connector {
     /// Records an answer or status in the cluster. The inner error means that an attachment is forged.
-    pub(crate) async fn answer(&self, came: Came<'_, '_>) -> Result<Result<(), Wrong>, Later> {
-        let (outside_id, answer_id) = (came.signed.original(), came.id.to_owned());
+    pub(crate) async fn answer(
+        &self,
+        incoming: VerifiedMessage<'_, '_>,
+    ) -> Result<Result<(), Invalid>, Transient> {
+        let (outside_id, answer_id) = (incoming.signed.original(), incoming.id.to_owned());
         let find = v1::FindMessage { outside_id: outside_id.clone(), answer_id: answer_id.clone() };
         let found = self.notes.say(Said::Find(find)).await?;
         if found.duplicate {
             return Ok(Ok(()));
         }
-        let asked = !found.message_id.is_empty();
-        let read = self.meaning(came, &found.kind);
-        let unreadable = asked && read.is_err();
+        let is_known = !found.message_id.is_empty();
+        let read = self.interpret(incoming, &found.kind);
+        let unreadable = is_known && read.is_err();
         let (mut effect, mut answer) =
-            read.unwrap_or_else(|why| (Effect::Reject, said(Outcome::Refused, why)));
+            read.unwrap_or_else(|why| (Effect::Reject, answer_with(Outcome::Refused, why)));
         // Ignore SMEV's progress statuses for requests that have ended or are unknown.
-        if effect == Effect::Progress && came.signed.status().is_some() && (found.ended || !asked) {
+        if effect == Effect::Progress && incoming.signed.status().is_some() && (found.ended || !is_known) {
             return Ok(Ok(()));
         }
         let refused = effect == Effect::Reject || answer.outcome == Outcome::NoData;
         if refused && self.kinds.get(&found.kind).is_some_and(Kind::is_feed) {
             effect = Effect::Bury;
         }
-        answer.attachments = match self.unpack(came.signed, came.parts).await? {
+        answer.attachments = match self.unpack(incoming.signed, incoming.parts).await? {
             Ok(attachments) => attachments,
             Err(forged) => return Ok(Err(forged)),
         };
-        answer.summary = xml::line(&answer.summary, TEXT_MAX);
-        answer.signed_by = self.signed_by(came).await?;
-        answer.test = asked && ids::is_test(&outside_id);
+        answer.summary = xml::one_line(&answer.summary, TEXT_MAX);
+        answer.signed_by = self.signed_by(incoming).await?;
+        answer.test = is_known && ids::is_test(&outside_id);
         (answer.message_id, answer.answer_id) = (outside_id.clone(), answer_id.clone());
-        self.tell_of_lost(came, &answer).await?;
+        self.park_if_lost(incoming, &answer).await?;
         if unreadable {
             // The officer sees the request fail; parking the message informs the operator.
-            self.park(&format!("unreadable:{answer_id}"), UNREADABLE, answer.clone(), came.reply).await?;
+            self.park(&format!("unreadable:{answer_id}"), UNREADABLE, answer.clone(), incoming.reply).await?;
         }
         let text = answer.summary.clone();
-        let kept = self.keep(answer, Some(came.reply), &[]).await?;
+        let kept = self.to_body(answer, Some(incoming.reply), &[]).await?;
         let note = v1::AnswerCame {
             outside_id,
             answer_id,
@@ -79,18 +82,18 @@ impl Connector {
 
     /// Determines a message's effect on its request and the answer to display. `kind` is the request's data
     /// kind, or empty if the request is unknown. The error explains why the message is unreadable.
-    fn meaning(&self, came: Came<'_, '_>, kind: &str) -> Result<(Effect, Answer), String> {
-        if let Some(status) = came.signed.status() {
+    fn interpret(&self, incoming: VerifiedMessage<'_, '_>, kind: &str) -> Result<(Effect, Answer), String> {
+        if let Some(status) = incoming.signed.status() {
             return Ok(of_smev(status));
         }
-        let provided = came.signed.provided().ok_or("В сообщении нет ответа")?;
+        let provided = incoming.signed.provided().ok_or("В сообщении нет ответа")?;
         if let Some(status) = xml::child(provided, "RequestStatus") {
             return Ok(self.of_provider(status, kind));
         }
         if xml::child(provided, "RequestRejected").is_some() {
             return Ok(rejected(provided));
         }
-        let content = content(came.signed).ok_or("В сообщении нет ответа")?;
+        let content = content(incoming.signed).ok_or("В сообщении нет ответа")?;
         if kind.is_empty() {
             return Err(format!("Ответ {} на запрос, которого мы не отправляли", content.tag_name().name()));
         }
@@ -110,14 +113,17 @@ impl Connector {
             _ => Effect::Progress,
         };
         let outcome = if effect == Effect::Progress { Outcome::Data } else { Outcome::Refused };
-        (effect, said(outcome, format!("{} (код {code})", xml::text_of(status, "StatusDescription"))))
+        (effect, answer_with(outcome, format!("{} (код {code})", xml::text_of(status, "StatusDescription"))))
     }
 }
 
 fn of_smev(status: Node<'_, '_>) -> (Effect, Answer) {
     let (category, fault) = (xml::text_of(status, "StatusCategory"), Fault::of_status(status));
     if !FINAL.contains(&category.as_str()) {
-        return (Effect::Progress, said(Outcome::Data, format!("Запрос в СМЭВ ({category}) {}", fault.text)));
+        return (
+            Effect::Progress,
+            answer_with(Outcome::Data, format!("Запрос в СМЭВ ({category}) {}", fault.text)),
+        );
     }
     let effect = match fault.reaction() {
         // SMEV has recorded this id and would reject the same bytes as a duplicate.
@@ -126,7 +132,7 @@ fn of_smev(status: Node<'_, '_>) -> (Effect, Answer) {
         Some(Reaction::Operator) => Effect::Bury,
         Some(Reaction::Reject) | None => Effect::Reject,
     };
-    (effect, said(Outcome::Refused, format!("{} ({category})", fault.told())))
+    (effect, answer_with(Outcome::Refused, format!("{} ({category})", fault.describe())))
 }
 
 /// Interprets `RequestRejected`. `NO_DATA` counts as a valid answer; anything else is a refusal.
@@ -137,10 +143,13 @@ fn rejected(provided: Node<'_, '_>) -> (Effect, Answer) {
         })
         .collect();
     if reasons.iter().all(|(code, _)| code == "NO_DATA") {
-        let told: Vec<&str> = reasons.iter().map(|(_, description)| description.as_str()).collect();
-        return (Effect::Complete, said(Outcome::NoData, format!("Сведений нет. {}", told.join("; "))));
+        let details: Vec<&str> = reasons.iter().map(|(_, description)| description.as_str()).collect();
+        return (
+            Effect::Complete,
+            answer_with(Outcome::NoData, format!("Сведений нет. {}", details.join("; "))),
+        );
     }
-    let told: Vec<String> =
+    let details: Vec<String> =
         reasons.iter().map(|(code, description)| format!("{description} ({code})")).collect();
-    (Effect::Reject, said(Outcome::Refused, format!("Ведомство отказало: {}", told.join("; "))))
+    (Effect::Reject, answer_with(Outcome::Refused, format!("Ведомство отказало: {}", details.join("; "))))
 }

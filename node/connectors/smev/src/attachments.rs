@@ -1,16 +1,16 @@
 //! Attachments of outbound and inbound messages, sent either inside the message or through SMEV's FTP server.
 
 use crate::{
-    Connector, Later, dsig,
-    envelope::{Attached, Way},
+    Connector, Transient, dsig,
+    envelope::{Attached, Transport},
     ftp::Session,
     heavy, ids,
     mtom::Parts,
-    receive::Came,
+    receive::VerifiedMessage,
     received::Signed,
     send::Stop,
     settings::Ftp,
-    xml::{self, Wrong},
+    xml::{self, Invalid},
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use bytes::Bytes;
@@ -32,8 +32,8 @@ const ATTACHMENT_MISSING: &str = "ATTACHMENT_MISSING";
 const NAME_MAX: usize = 120;
 
 /// Reduces a path to a safe file name.
-fn plain(name: &str) -> String {
-    let name = xml::line(name.rsplit(['/', '\\']).next().unwrap_or_default(), NAME_MAX).replace('>', "_");
+fn safe_name(name: &str) -> String {
+    let name = xml::one_line(name.rsplit(['/', '\\']).next().unwrap_or_default(), NAME_MAX).replace('>', "_");
     if name.trim_matches('.').is_empty() { "file".to_owned() } else { name }
 }
 
@@ -46,7 +46,7 @@ fn listed<'a, 'i>(node: Option<Node<'a, 'i>>, list: &'static str, entry: &'stati
 
 impl Connector {
     fn session(&self, ftp: Ftp) -> Session {
-        Session { ftp, silence: Duration::from_millis(self.smev.answer_ms) }
+        Session { ftp, io_timeout: Duration::from_millis(self.smev.answer_ms) }
     }
 
     /// Fetches and signs the attachments of a request, and uploads them to SMEV's FTP server if they are
@@ -70,27 +70,27 @@ impl Connector {
                 let most = okno_signing::contract::MAX_SIGNATURE as u64;
                 let signature = self.fetch(carried, &enclosure.signature, most).await?.1;
                 let signature = okno_signing::signature_der(&signature).unwrap_or(signature);
-                if let Err(reason) = self.judge(&bytes, &signature).await? {
-                    let (name, why) = (plain(&enclosure.name), dsig::in_russian(reason));
+                if let Err(reason) = self.verify_detached(&bytes, &signature).await? {
+                    let (name, why) = (safe_name(&enclosure.name), dsig::in_russian(reason));
                     return Err(Stop::Reject(format!("Подпись вложения {name} не принята: {why}")));
                 }
                 signature
             };
             files.push(Attached {
-                name: plain(&enclosure.name),
+                name: safe_name(&enclosure.name),
                 media_type: file.media_type,
                 signature,
-                way: Way::Within(bytes),
+                transport: Transport::Within(bytes),
             });
         }
         let Some(ftp) = self.ftp.as_ref().filter(|ftp| total > ftp.from_bytes) else { return Ok(files) };
         for file in &mut files {
-            let Way::Within(bytes) = &mut file.way else { continue };
+            let Transport::Within(bytes) = &mut file.transport else { continue };
             let bytes = Bytes::from(std::mem::take(bytes));
             let (uuid, digest) =
                 (ids::fresh(jiff::Timestamp::now(), false), heavy(bytes.len(), || streebog256(&bytes)));
             self.session(ftp.clone()).put(uuid.clone(), file.name.clone(), bytes).await?;
-            file.way = Way::Ftp { uuid, digest };
+            file.transport = Transport::Ftp { uuid, digest };
         }
         Ok(files)
     }
@@ -111,7 +111,7 @@ impl Connector {
             v1::GetFileContentRequest { id: id.to_owned(), carried: Some(carried), ..Default::default() };
         let mut content = match self.client.file_content(request).await {
             Err(error) if matches!(error.reason(), "FILE_UNKNOWN" | "FIELD_INVALID") => {
-                return Err(Stop::Reject(format!("Файла {} у офиса нет", xml::line(id, 64))));
+                return Err(Stop::Reject(format!("Файла {} у офиса нет", xml::one_line(id, 64))));
             }
             content => content?,
         };
@@ -126,7 +126,11 @@ impl Connector {
     }
 
     /// Verifies a detached signature and returns the signer's name, or the reason that it is invalid.
-    async fn judge(&self, bytes: &[u8], signature: &[u8]) -> Result<Result<String, Reason>, Later> {
+    async fn verify_detached(
+        &self,
+        bytes: &[u8],
+        signature: &[u8],
+    ) -> Result<Result<String, Reason>, Transient> {
         match self.signer.verify_cms(bytes, signature).await {
             Ok(verified) => Ok(Ok(verified.name)),
             Err(okno_signing::Error::Refused(refusal)) => Ok(Err(refusal.reason)),
@@ -140,22 +144,22 @@ impl Connector {
         &self,
         signed: Signed<'_, '_>,
         parts: &Parts,
-    ) -> Result<Result<Vec<Attachment>, Wrong>, Later> {
+    ) -> Result<Result<Vec<Attachment>, Invalid>, Transient> {
         let mut headers = listed(signed.provided(), "AttachmentHeaderList", "AttachmentHeader");
         headers.extend(listed(signed.provided(), "RefAttachmentHeaderList", "RefAttachmentHeader"));
         let (mut attachments, mut room) = (Vec::new(), self.smev.kept_bytes_max);
         for header in headers.iter().copied().take(ATTACHMENTS_MAX) {
             let (name, bytes) = match xml::child(header, "contentId") {
-                Some(id) => match within(signed, &xml::text(id), parts) {
+                Some(id) => match inline_content(signed, &xml::text(id), parts) {
                     Ok(bytes) => (xml::text(id), Ok(bytes)),
                     // SMEV's signature does not cover the contents, so they may have been removed in transit.
-                    Err(why) => return Ok(Err(Wrong(why.to_owned()))),
+                    Err(why) => return Ok(Err(Invalid(why.to_owned()))),
                 },
                 None => self.by_ftp(signed, header, room).await?,
             };
             let mut attachment = Attachment {
-                name: plain(&name),
-                media_type: xml::line(&xml::text_of(header, "MimeType"), NAME_MAX),
+                name: safe_name(&name),
+                media_type: xml::one_line(&xml::text_of(header, "MimeType"), NAME_MAX),
                 ..Attachment::default()
             };
             match bytes {
@@ -163,7 +167,7 @@ impl Connector {
                 Ok(bytes) => {
                     room = room.saturating_sub(bytes.len() as u64);
                     if !self.store(header, &bytes, &mut attachment).await? {
-                        return Ok(Err(Wrong(format!(
+                        return Ok(Err(Invalid(format!(
                             "вложение {} изменено после подписания",
                             attachment.name
                         ))));
@@ -181,11 +185,15 @@ impl Connector {
 
     /// Also parks the message for an operator if an attachment was not stored; its envelope shows where SMEV
     /// holds the file.
-    pub(crate) async fn tell_of_lost(&self, came: Came<'_, '_>, answer: &Answer) -> Result<(), Later> {
+    pub(crate) async fn park_if_lost(
+        &self,
+        incoming: VerifiedMessage<'_, '_>,
+        answer: &Answer,
+    ) -> Result<(), Transient> {
         let Some(lost) = answer.attachments.iter().find(|one| one.file.is_empty()) else { return Ok(()) };
         let summary = format!("Вложение {} не сохранено: {}", lost.name, lost.fault);
-        let told = Answer { summary, ..answer.clone() };
-        self.park(&format!("attachment:{}", came.id), ATTACHMENT_MISSING, told, came.reply).await
+        let report = Answer { summary, ..answer.clone() };
+        self.park(&format!("attachment:{}", incoming.id), ATTACHMENT_MISSING, report, incoming.reply).await
     }
 
     /// Verifies and uploads an attachment. Returns false if the bytes do not match the header's hash or
@@ -195,14 +203,14 @@ impl Connector {
         header: Node<'_, '_>,
         bytes: &[u8],
         attachment: &mut Attachment,
-    ) -> Result<bool, Later> {
+    ) -> Result<bool, Transient> {
         let hash = xml::child(header, "Hash").map(|hash| xml::binary(hash).unwrap_or_default());
         if hash.is_some_and(|hash| hash != heavy(bytes.len(), || streebog256(bytes))) {
             return Ok(false);
         }
         if let Some(signature) = xml::child(header, "SignaturePKCS7") {
             let signature = xml::binary(signature).unwrap_or_default();
-            match self.judge(bytes, &signature).await? {
+            match self.verify_detached(bytes, &signature).await? {
                 Ok(name) => attachment.signed_by = name,
                 Err(Reason::Mismatch) => return Ok(false),
                 Err(reason) => attachment.fault = dsig::in_russian(reason),
@@ -223,14 +231,14 @@ impl Connector {
         signed: Signed<'_, '_>,
         header: Node<'_, '_>,
         most: u64,
-    ) -> Result<(String, Result<Bytes, &'static str>), Later> {
+    ) -> Result<(String, Result<Bytes, &'static str>), Transient> {
         let uuid = xml::text_of(header, "uuid");
         let places = listed(Some(signed.element), "FSAttachmentsList", "FSAttachment");
         let Some(place) = places.into_iter().find(|place| xml::text_of(*place, "uuid") == uuid) else {
             return Ok((xml::text_of(header, "FileName"), Err("СМЭВ не сообщил, где лежит файл")));
         };
         let Some(ftp) = &self.ftp else {
-            return Err(Later("Пришёл файл через FTP, а раздела [ftp] в настройках нет".to_owned()));
+            return Err(Transient("Пришёл файл через FTP, а раздела [ftp] в настройках нет".to_owned()));
         };
         let login = Ftp {
             user: xml::text_of(place, "UserName"),
@@ -243,7 +251,7 @@ impl Connector {
 }
 
 /// Returns the bytes of an attachment inside the message, from base64 or an MTOM part.
-fn within(signed: Signed<'_, '_>, id: &str, parts: &Parts) -> Result<Bytes, &'static str> {
+fn inline_content(signed: Signed<'_, '_>, id: &str, parts: &Parts) -> Result<Bytes, &'static str> {
     let contents = listed(Some(signed.holder), "AttachmentContentList", "AttachmentContent");
     let content = contents.into_iter().find(|content| xml::text_of(*content, "Id") == id);
     let missing = "содержимого файла нет в сообщении";

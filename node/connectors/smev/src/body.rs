@@ -1,7 +1,7 @@
 //! Serialises an answer as a channel message body. If it exceeds 64 KiB, the envelopes are moved into files,
 //! and then the answer itself if necessary.
 
-use crate::{Connector, Later, http::Reply};
+use crate::{Connector, Transient, http::Reply};
 use bytes::Bytes;
 use okno_client::state::{Answer, Raw};
 use okno_connectors::message::BODY_BYTES_MAX;
@@ -10,13 +10,13 @@ use okno_connectors::message::BODY_BYTES_MAX;
 const BEGINNING_MAX: usize = 4_000;
 
 /// A body, and the files that it names.
-pub struct Kept {
+pub struct StoredBody {
     pub body: Bytes,
     pub files: Vec<String>,
 }
 
-fn json(answer: &Answer) -> Result<Vec<u8>, Later> {
-    serde_json::to_vec(answer).map_err(|error| Later(error.to_string()))
+fn json(answer: &Answer) -> Result<Vec<u8>, Transient> {
+    serde_json::to_vec(answer).map_err(|error| Transient(error.to_string()))
 }
 
 fn as_text(bytes: &[u8]) -> Option<String> {
@@ -25,7 +25,7 @@ fn as_text(bytes: &[u8]) -> Option<String> {
 
 impl Connector {
     /// Uploads bytes as a file and returns its id. The inner error is the reason code of a permanent refusal.
-    pub(crate) async fn upload(&self, bytes: &[u8]) -> Result<Result<String, String>, Later> {
+    pub(crate) async fn upload(&self, bytes: &[u8]) -> Result<Result<String, String>, Transient> {
         // Give no name, because the cluster would check the content against it.
         match self.client.upload_file("", "", bytes).await {
             Ok(file) => Ok(Ok(file.id)),
@@ -38,27 +38,27 @@ impl Connector {
 
     /// Builds the body for an answer, with the envelope received and, for an inbound request, the response
     /// `sent`.
-    pub(crate) async fn keep(
+    pub(crate) async fn to_body(
         &self,
         mut answer: Answer,
-        came: Option<&Reply>,
+        received_reply: Option<&Reply>,
         sent: &[u8],
-    ) -> Result<Kept, Later> {
-        let received = came.map_or(&[][..], |reply| &reply.body);
+    ) -> Result<StoredBody, Transient> {
+        let received = received_reply.map_or(&[][..], |reply| &reply.body);
         let texts = as_text(received).zip(as_text(sent));
         let as_texts = texts.is_some();
         let (received_text, sent_text) = texts.unwrap_or_default();
         answer.received = Raw {
             text: received_text,
             file: String::new(),
-            size: came.map_or(0, |reply| reply.size),
-            content_type: came.map(|reply| reply.content_type.clone()).unwrap_or_default(),
+            size: received_reply.map_or(0, |reply| reply.size),
+            content_type: received_reply.map(|reply| reply.content_type.clone()).unwrap_or_default(),
         };
         answer.sent = Raw { text: sent_text, size: sent.len() as u64, ..Raw::default() };
         let mut body = json(&answer)?;
         if !as_texts || body.len() > BODY_BYTES_MAX {
-            self.file_away(&mut answer.received, received).await?;
-            self.file_away(&mut answer.sent, sent).await?;
+            self.move_to_file(&mut answer.received, received).await?;
+            self.move_to_file(&mut answer.sent, sent).await?;
             body = json(&answer)?;
         }
         let named =
@@ -68,7 +68,7 @@ impl Connector {
             let whole = self
                 .upload(&body)
                 .await?
-                .map_err(|reason| Later(format!("Ответ не сохранён как файл: {reason}")))?;
+                .map_err(|reason| Transient(format!("Ответ не сохранён как файл: {reason}")))?;
             files.push(whole.clone());
             let Answer { outcome, summary, more, signed_by, test, message_id, answer_id, .. } = answer;
             body = json(&Answer {
@@ -83,10 +83,10 @@ impl Connector {
                 ..Answer::default()
             })?;
         }
-        Ok(Kept { body: body.into(), files })
+        Ok(StoredBody { body: body.into(), files })
     }
 
-    async fn file_away(&self, raw: &mut Raw, bytes: &[u8]) -> Result<(), Later> {
+    async fn move_to_file(&self, raw: &mut Raw, bytes: &[u8]) -> Result<(), Transient> {
         if bytes.is_empty() {
             return Ok(());
         }

@@ -1,7 +1,7 @@
 //! XML canonicalisation, which produces the bytes that are digested and signed. Both algorithms recurse;
 //! [`crate::xml::parse`] has bounded the depth.
 
-use crate::xml::{Wrong, wrong};
+use crate::xml::{Invalid, invalid};
 use roxmltree::{NS_XML_URI, Node};
 use std::fmt::Write;
 
@@ -12,7 +12,7 @@ const PIECE: usize = 512;
 
 /// Applies `urn://smev-gov-ru/xmldsig/transform` to an element. Exclusive canonicalisation beforehand would
 /// not change the result.
-pub fn transform(element: Node<'_, '_>) -> Result<String, Wrong> {
+pub fn transform(element: Node<'_, '_>) -> Result<String, Invalid> {
     let mut walk =
         Transform { out: String::with_capacity(element.range().len() + 256), scope: Vec::new(), last: 0 };
     walk.element(element)?;
@@ -37,10 +37,10 @@ impl<'a> Transform<'a> {
         self.last
     }
 
-    fn element(&mut self, element: Node<'a, '_>) -> Result<(), Wrong> {
+    fn element(&mut self, element: Node<'a, '_>) -> Result<(), Invalid> {
         let (outer, name) = (self.scope.len(), element.tag_name().name());
         let Some(namespace) = element.tag_name().namespace().filter(|namespace| !namespace.is_empty()) else {
-            return wrong(format!("элемент {name} без пространства имён нельзя подписать"));
+            return invalid(format!("элемент {name} без пространства имён нельзя подписать"));
         };
         let own = self.number(namespace);
         let mut attributes: Vec<_> = element.attributes().collect();
@@ -56,7 +56,7 @@ impl<'a> Transform<'a> {
         for attribute in attributes {
             written.push(' ');
             match attribute.namespace() {
-                Some(NS_XML_URI) => return wrong("атрибуты xml: нельзя подписать"),
+                Some(NS_XML_URI) => return invalid("атрибуты xml: нельзя подписать"),
                 Some(namespace) => {
                     let _ = write!(written, "ns{}:", self.number(namespace));
                 }

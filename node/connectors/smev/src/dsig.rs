@@ -3,7 +3,7 @@
 
 use crate::{
     canonical,
-    xml::{self, Wrong, only, wrong},
+    xml::{self, Invalid, invalid, only},
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use okno_signing::{Signer, Verified, streebog256};
@@ -20,9 +20,9 @@ const DIGEST_METHOD: &str = "urn:ietf:params:xml:ns:cpxmlsec:algorithms:gostr341
 const SIGNATURE_BYTES_MAX: usize = 64 * 1024;
 
 /// The canonical `SignedInfo` for an element that has an `Id`.
-pub fn signed_info(element: Node<'_, '_>) -> Result<String, Wrong> {
+pub fn signed_info(element: Node<'_, '_>) -> Result<String, Invalid> {
     let Some(id) = element.attribute("Id") else {
-        return wrong("у подписываемого элемента нет Id");
+        return invalid("у подписываемого элемента нет Id");
     };
     let digest = BASE64_STANDARD.encode(streebog256(canonical::transform(element)?.as_bytes()));
     Ok(format!(
@@ -59,10 +59,10 @@ pub struct Claim {
 /// Reads the only `ds:Signature` in `holder` and checks its digest against `element`. The caller locates that
 /// element by position and reads no other. References are never followed, which prevents signature wrapping
 /// attacks.
-pub fn claim(holder: Node<'_, '_>, element: Node<'_, '_>) -> Result<Claim, Wrong> {
+pub fn claim(holder: Node<'_, '_>, element: Node<'_, '_>) -> Result<Claim, Invalid> {
     let signature = only(holder, "Signature")?;
     if signature.tag_name().namespace() != Some(DSIG) || signature.range().len() > SIGNATURE_BYTES_MAX {
-        return wrong("это не подпись XMLDSig");
+        return invalid("это не подпись XMLDSig");
     }
     let info = only(signature, "SignedInfo")?;
     let (reference, method) = (only(info, "Reference")?, only(info, "CanonicalizationMethod")?);
@@ -74,7 +74,7 @@ pub fn claim(holder: Node<'_, '_>, element: Node<'_, '_>) -> Result<Claim, Wrong
         || reference.attribute("URI").and_then(|uri| uri.strip_prefix('#')) != id
         || element.document().descendants().any(twin)
     {
-        return wrong(format!("подписан не элемент {}", element.tag_name().name()));
+        return invalid(format!("подписан не элемент {}", element.tag_name().name()));
     }
     let transforms: Vec<&str> =
         xml::children(only(reference, "Transforms")?, "Transform").map(algorithm).collect();
@@ -84,7 +84,7 @@ pub fn claim(holder: Node<'_, '_>, element: Node<'_, '_>) -> Result<Claim, Wrong
         || transforms != [EXCLUSIVE, TRANSFORM]
         || ![bits, digest_bits].iter().all(|bits| matches!(bits, Some("256" | "512")))
     {
-        return wrong("алгоритмы подписи не те, что приняты в СМЭВ 3");
+        return invalid("алгоритмы подписи не те, что приняты в СМЭВ 3");
     }
     let bytes = canonical::transform(element)?;
     let digest = match digest_bits {
@@ -92,12 +92,12 @@ pub fn claim(holder: Node<'_, '_>, element: Node<'_, '_>) -> Result<Claim, Wrong
         _ => streebog256(bytes.as_bytes()).to_vec(),
     };
     if digest != xml::binary(only(reference, "DigestValue")?)? {
-        return wrong("содержимое изменено после подписания");
+        return invalid("содержимое изменено после подписания");
     }
     let inclusive = xml::child(method, "InclusiveNamespaces").and_then(|list| list.attribute("PrefixList"));
     let certificate = xml::child(signature, "KeyInfo").and_then(|info| xml::child(info, "X509Data"));
     let Some(certificate) = certificate.and_then(|data| xml::child(data, "X509Certificate")) else {
-        return wrong("в подписи нет сертификата");
+        return invalid("в подписи нет сертификата");
     };
     Ok(Claim {
         signed_info: canonical::exclusive(info, inclusive.unwrap_or_default()),
@@ -113,10 +113,10 @@ fn algorithm<'a>(node: Node<'a, '_>) -> &'a str {
 impl Claim {
     /// Verifies the signature with the signer. The inner error means that it is invalid; the outer one, that
     /// the signer gave no result and the call should be retried.
-    pub async fn verify(&self, signer: &Signer) -> Result<Result<Verified, Wrong>, okno_signing::Error> {
+    pub async fn verify(&self, signer: &Signer) -> Result<Result<Verified, Invalid>, okno_signing::Error> {
         match signer.verify_raw(&self.certificate, self.signed_info.as_bytes(), &self.value).await {
             Ok(verified) => Ok(Ok(verified)),
-            Err(okno_signing::Error::Refused(refusal)) => Ok(wrong(in_russian(refusal.reason))),
+            Err(okno_signing::Error::Refused(refusal)) => Ok(invalid(in_russian(refusal.reason))),
             Err(away) => Err(away),
         }
     }

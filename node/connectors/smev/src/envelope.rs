@@ -2,7 +2,7 @@
 
 use crate::{
     dsig,
-    xml::{self, Wrong, escaped},
+    xml::{self, Invalid, escaped},
 };
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use jiff::Timestamp;
@@ -52,12 +52,12 @@ pub struct Attached {
     pub media_type: String,
     /// A detached CMS signature over the file.
     pub signature: Vec<u8>,
-    pub way: Way,
+    pub transport: Transport,
 }
 
 /// How a file travels.
 #[derive(Debug, Clone)]
-pub enum Way {
+pub enum Transport {
     Within(Vec<u8>),
     /// The file is stored in the folder `uuid` on SMEV's FTP server.
     Ftp {
@@ -94,11 +94,11 @@ impl Queue {
 }
 
 fn element(name: &str, text: &str) -> String {
-    holding(name, &escaped(text))
+    wrap(name, &escaped(text))
 }
 
 /// Wraps XML in an element, or returns an empty string if the XML is empty.
-fn holding(name: &str, xml: &str) -> String {
+fn wrap(name: &str, xml: &str) -> String {
     if xml.is_empty() { String::new() } else { format!("<{name}>{xml}</{name}>") }
 }
 
@@ -118,21 +118,21 @@ impl Writer<'_> {
         for (file, place) in request.attachments.iter().zip(1..) {
             let described = element("b:MimeType", &file.media_type)
                 + &element("b:SignaturePKCS7", &BASE64_STANDARD.encode(&file.signature));
-            match &file.way {
-                Way::Within(bytes) => {
+            match &file.transport {
+                Transport::Within(bytes) => {
                     let id = content_id(place, &file.name);
-                    headers += &holding("b:AttachmentHeader", &(element("b:contentId", &id) + &described));
+                    headers += &wrap("b:AttachmentHeader", &(element("b:contentId", &id) + &described));
                     let content =
                         format!("<b:Id>{id}</b:Id><b:Content>{}</b:Content>", BASE64_STANDARD.encode(bytes));
-                    contents += &holding("b:AttachmentContent", &content);
+                    contents += &wrap("b:AttachmentContent", &content);
                 }
-                Way::Ftp { uuid, digest } => {
+                Transport::Ftp { uuid, digest } => {
                     // Only from 1.3 on a header has a name.
                     let name = if self.version < "1.3" { "" } else { &file.name };
                     let hash = element("b:Hash", &BASE64_STANDARD.encode(digest));
                     let inner =
                         [element("b:uuid", uuid), element("b:FileName", name), hash, described].concat();
-                    references += &holding("b:RefAttachmentHeader", &inner);
+                    references += &wrap("b:RefAttachmentHeader", &inner);
                 }
             }
         }
@@ -140,30 +140,30 @@ impl Writer<'_> {
             element("t:MessageID", request.id),
             element("t:NodeID", self.node_id),
             element("t:EOL", &request.end_of_life.map(|at| format!("{at:.3}")).unwrap_or_default()),
-            holding("b:MessagePrimaryContent", request.content),
-            holding("t:PersonalSignature", request.personal_signature),
-            holding("b:AttachmentHeaderList", &headers),
-            holding("b:RefAttachmentHeaderList", &references),
+            wrap("b:MessagePrimaryContent", request.content),
+            wrap("t:PersonalSignature", request.personal_signature),
+            wrap("b:AttachmentHeaderList", &headers),
+            wrap("b:RefAttachmentHeaderList", &references),
             if request.test { "<t:TestMessage/>".to_owned() } else { String::new() },
         ];
         let signed = ("t:SenderProvidedRequestData", r#"Id="SIGNED_BY_CONSUMER""#);
         Unsigned {
-            contents: holding("b:AttachmentContentList", &contents),
+            contents: wrap("b:AttachmentContentList", &contents),
             ..self.unsigned("SendRequest", signed, &inner.concat())
         }
     }
 
     /// Builds a `SendResponse`. `to` is the request's `ReplyTo`.
     pub fn response(&self, id: &str, to: &str, response: &Response) -> Unsigned {
-        let said = match response {
-            Response::Content(content) => holding("b:MessagePrimaryContent", content),
+        let content_xml = match response {
+            Response::Content(content) => wrap("b:MessagePrimaryContent", content),
             Response::Rejected(code, description) => {
                 // Implementations disagree on how `>` is digested.
                 let description = element("t:RejectionReasonDescription", &description.replace('>', " "));
-                holding("t:RequestRejected", &(element("t:RejectionReasonCode", code) + &description))
+                wrap("t:RequestRejected", &(element("t:RejectionReasonCode", code) + &description))
             }
         };
-        let inner = [element("t:MessageID", id), element("t:To", to), said].concat();
+        let inner = [element("t:MessageID", id), element("t:To", to), content_xml].concat();
         self.unsigned("SendResponse", ("t:SenderProvidedResponseData", r#"Id="SIGNED_BY_PROVIDER""#), &inner)
     }
 
@@ -205,7 +205,7 @@ impl Unsigned {
     }
 
     /// Returns the canonical `SignedInfo` for the signer to sign.
-    pub fn signed_info(&self) -> Result<String, Wrong> {
+    pub fn signed_info(&self) -> Result<String, Invalid> {
         dsig::signed_info(xml::parse(self.element.as_bytes())?.root_element())
     }
 

@@ -101,9 +101,9 @@ impl Fault {
             detail.map(|detail| xml::text_of(detail, "SignatureVerificationFault")).unwrap_or_default();
         let mut name = if inner.is_empty() { name } else { &inner };
         for part in detail.iter().flat_map(Node::children).filter(Node::is_element).take(16) {
-            let said = xml::line(&xml::text(part), TEXT_MAX);
-            if !text.contains(&said) {
-                text = format!("{text} {}: {said}", part.tag_name().name());
+            let part_text = xml::one_line(&xml::text(part), TEXT_MAX);
+            if !text.contains(&part_text) {
+                text = format!("{text} {}: {part_text}", part.tag_name().name());
             }
         }
         if name.is_empty() {
@@ -112,7 +112,7 @@ impl Fault {
             let by_name = TABLE.iter().map(|(name, ..)| *name).find(|name| code.as_deref() == Some(*name));
             name = by_name.or(by_code).unwrap_or_default();
         }
-        Self { name: xml::line(name, 64), text: xml::line(&text, TEXT_MAX) }
+        Self { name: xml::one_line(name, 64), text: xml::one_line(&text, TEXT_MAX) }
     }
 
     fn row(&self) -> Option<&(&'static str, Reaction, &'static str)> {
@@ -125,7 +125,7 @@ impl Fault {
     }
 
     /// Returns a description in Russian for users.
-    pub fn told(&self) -> String {
+    pub fn describe(&self) -> String {
         let meaning = self.row().map_or("СМЭВ ответил ошибкой", |(.., meaning)| meaning);
         let name = if self.name.is_empty() { String::new() } else { format!(" ({})", self.name) };
         format!("{meaning}{name}. {}", self.text).trim_end().to_owned()

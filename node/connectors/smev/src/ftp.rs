@@ -1,6 +1,6 @@
 //! A client for SMEV's FTP file store. Each file uses its own passive session on a blocking thread.
 
-use crate::{Later, settings::Ftp};
+use crate::{Transient, settings::Ftp};
 use bytes::Bytes;
 use std::{
     io::{self, Read},
@@ -16,13 +16,13 @@ const ATTEMPTS: usize = 3;
 #[derive(Clone)]
 pub struct Session {
     pub ftp: Ftp,
-    pub silence: Duration,
+    pub io_timeout: Duration,
 }
 
-fn connect(address: SocketAddr, silence: Duration) -> io::Result<TcpStream> {
-    let stream = TcpStream::connect_timeout(&address, silence)?;
-    stream.set_read_timeout(Some(silence))?;
-    stream.set_write_timeout(Some(silence))?;
+fn connect(address: SocketAddr, io_timeout: Duration) -> io::Result<TcpStream> {
+    let stream = TcpStream::connect_timeout(&address, io_timeout)?;
+    stream.set_read_timeout(Some(io_timeout))?;
+    stream.set_write_timeout(Some(io_timeout))?;
     Ok(stream)
 }
 
@@ -30,11 +30,12 @@ impl Session {
     fn open(&self) -> FtpResult<FtpStream> {
         let found = self.ftp.address.to_socket_addrs().map_err(FtpError::ConnectionError)?.next();
         let address = found.ok_or_else(|| FtpError::ConnectionError(io::ErrorKind::NotFound.into()))?;
-        let silence = self.silence;
-        let control = connect(address, silence).map_err(FtpError::ConnectionError)?;
+        let io_timeout = self.io_timeout;
+        let control = connect(address, io_timeout).map_err(FtpError::ConnectionError)?;
         // Use only the port of the server's data address, so that it cannot redirect us to another host.
         let data = move |named: SocketAddr| {
-            connect(SocketAddr::new(address.ip(), named.port()), silence).map_err(FtpError::ConnectionError)
+            connect(SocketAddr::new(address.ip(), named.port()), io_timeout)
+                .map_err(FtpError::ConnectionError)
         };
         let mut stream = FtpStream::connect_with_stream(control)?.passive_stream_builder(data);
         stream.login(&self.ftp.user, &self.ftp.password)?;
@@ -45,7 +46,7 @@ impl Session {
     async fn work<T: Send + 'static>(
         self,
         work: impl Fn(&mut FtpStream) -> FtpResult<T> + Send + 'static,
-    ) -> Result<T, Later> {
+    ) -> Result<T, Transient> {
         let attempt = move || -> FtpResult<T> {
             let mut stream = self.open()?;
             let done = work(&mut stream)?;
@@ -54,13 +55,13 @@ impl Session {
             Ok(done)
         };
         let attempts = move || (1..ATTEMPTS).fold(attempt(), |last, _| last.or_else(|_| attempt()));
-        let failed = |why: String| Later(format!("Файловое хранилище СМЭВ недоступно: {why}"));
+        let failed = |why: String| Transient(format!("Файловое хранилище СМЭВ недоступно: {why}"));
         let done = tokio::task::spawn_blocking(attempts).await.map_err(|error| failed(error.to_string()))?;
         done.map_err(|error| failed(error.to_string()))
     }
 
     /// Puts a file into a new folder.
-    pub async fn put(self, folder: String, name: String, bytes: Bytes) -> Result<(), Later> {
+    pub async fn put(self, folder: String, name: String, bytes: Bytes) -> Result<(), Transient> {
         self.work(move |stream| {
             // It may be there from an attempt before; if it is not, the next step fails.
             drop(stream.mkdir(&folder));
@@ -77,7 +78,7 @@ impl Session {
         folder: String,
         path: String,
         most: u64,
-    ) -> Result<Result<Bytes, &'static str>, Later> {
+    ) -> Result<Result<Bytes, &'static str>, Transient> {
         self.work(move |stream| {
             let name = path.rsplit('/').next().unwrap_or_default();
             // Servers differ in a login's initial directory, so try several paths.

@@ -1,7 +1,7 @@
 //! An HTTP client for SMEV's endpoint, bounded in time and size. Connections can be reused, because every
 //! response identifies its message.
 
-use crate::{Later, received::Glimpse, settings::Smev};
+use crate::{Transient, received::IdScanner, settings::Smev};
 use anyhow::{Context as _, Result, anyhow, bail};
 use bytes::Bytes;
 use http::{Request, Uri, header};
@@ -36,13 +36,13 @@ pub struct Reply {
     pub body: Bytes,
     /// The number of bytes received.
     pub size: u64,
-    pub glimpse: Glimpse,
+    pub glimpse: IdScanner,
     /// The permit held by a response larger than `answer_bytes_max`.
     pub oversized: Option<OwnedSemaphorePermit>,
 }
 
-fn silent(why: impl std::fmt::Display) -> Later {
-    Later(format!("Нет связи со СМЭВ: {why}"))
+fn no_connection(why: impl std::fmt::Display) -> Transient {
+    Transient(format!("Нет связи со СМЭВ: {why}"))
 }
 
 impl Http {
@@ -74,18 +74,18 @@ impl Http {
         })
     }
 
-    pub async fn post(&self, operation: &str, envelope: Bytes) -> Result<Reply, Later> {
+    pub async fn post(&self, operation: &str, envelope: Bytes) -> Result<Reply, Transient> {
         let within = self.time_for(envelope.len() as u64);
         let request = Request::post(self.url.path_and_query().map_or("/", |path| path.as_str()))
             .header(header::HOST, self.url.authority().map_or("", |authority| authority.as_str()))
             .header(header::CONTENT_TYPE, "text/xml; charset=UTF-8")
             .header("SOAPAction", format!("\"urn:{operation}\""))
             .body(Full::new(envelope))
-            .map_err(silent)?;
+            .map_err(no_connection)?;
         let response = self.client.send(request, within).await.map_err(|error| match error {
-            Error::Connect(ConnectError::Timeout(_)) => silent("не удаётся соединиться"),
-            Error::Timeout(_) => silent("нет ответа"),
-            other => silent(other),
+            Error::Connect(ConnectError::Timeout(_)) => no_connection("не удаётся соединиться"),
+            Error::Timeout(_) => no_connection("нет ответа"),
+            other => no_connection(other),
         });
         let (head, body) = response?.into_parts();
         let content_type = head.headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok());
@@ -94,7 +94,7 @@ impl Http {
             content_type: content_type.unwrap_or_default().chars().take(1_000).collect(),
             body: Bytes::new(),
             size: 0,
-            glimpse: Glimpse::default(),
+            glimpse: IdScanner::default(),
             oversized: None,
         };
         self.read(body, &mut reply).await?;
@@ -107,17 +107,18 @@ impl Http {
 
     /// Reads a body to its end, even beyond the stored limit, because the id needed to acknowledge it comes
     /// last.
-    async fn read(&self, mut body: Body, reply: &mut Reply) -> Result<(), Later> {
+    async fn read(&self, mut body: Body, reply: &mut Reply) -> Result<(), Transient> {
         let (mut kept, mut began) = (Vec::new(), tokio::time::Instant::now());
         loop {
             let piece = tokio::time::timeout_at(began + self.time_for(reply.size), body.chunk()).await;
-            let Some(piece) = piece.map_err(|_| silent("ответ не дошёл до конца"))?.map_err(silent)?
+            let Some(piece) =
+                piece.map_err(|_| no_connection("ответ не дошёл до конца"))?.map_err(no_connection)?
             else {
                 break;
             };
             reply.size += piece.len() as u64;
             if reply.size > self.answer_bytes_max && reply.oversized.is_none() {
-                reply.oversized = Some(self.oversized.clone().acquire_owned().await.map_err(silent)?);
+                reply.oversized = Some(self.oversized.clone().acquire_owned().await.map_err(no_connection)?);
                 began = tokio::time::Instant::now();
             }
             reply.glimpse.feed(&piece);

@@ -14,7 +14,7 @@ fn ticks(at: Timestamp) -> u64 {
 
 /// Builds a version 1 UUID; `rest` holds the clock sequence and node. The node is marked as not a MAC address
 /// (RFC 9562, 6.10).
-fn made(ticks: u64, rest: [u8; 8]) -> String {
+fn build(ticks: u64, rest: [u8; 8]) -> String {
     let [high, low, mut node @ ..] = rest;
     node[0] |= 1;
     uuid::Builder::from_gregorian_timestamp(ticks, u16::from_be_bytes([high, low]), &node)
@@ -27,7 +27,7 @@ fn made(ticks: u64, rest: [u8; 8]) -> String {
 pub fn fresh(now: Timestamp, test: bool) -> String {
     let mut rest: [u8; 8] = rand::random();
     rest[1] = (rest[1] & !1) | u8::from(test);
-    made(ticks(now), rest)
+    build(ticks(now), rest)
 }
 
 /// Returns true if an id from [`fresh`] marks a test message.
@@ -39,13 +39,15 @@ pub fn is_test(id: &str) -> bool {
 /// request more than a day old, the id is stable only within a day.
 pub fn of_response(request: &str, now: Timestamp) -> String {
     let now = ticks(now);
-    let asked = Uuid::try_parse(request)
+    let request_ticks = Uuid::try_parse(request)
         .ok()
         .filter(|id| id.get_version_num() == 1)
         .and_then(|id| id.get_timestamp());
-    let asked = asked.map(|at| at.to_gregorian().0).filter(|asked| now.abs_diff(*asked) < FRESH_TICKS);
+    let request_ticks = request_ticks
+        .map(|at| at.to_gregorian().0)
+        .filter(|request_ticks| now.abs_diff(*request_ticks) < FRESH_TICKS);
     let digest = okno_signing::streebog256(request.as_bytes());
-    made(asked.unwrap_or(now - now % FRESH_TICKS), std::array::from_fn(|at| digest[at]))
+    build(request_ticks.unwrap_or(now - now % FRESH_TICKS), std::array::from_fn(|at| digest[at]))
 }
 
 /// Returns true if the text is a hyphenated UUID.

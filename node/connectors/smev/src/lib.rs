@@ -39,7 +39,7 @@ const HEAVY_BYTES: usize = 128 * 1024;
 /// Interval between checks of whether the channel accepts notes yet.
 const READY_PAUSE: Duration = Duration::from_secs(1);
 /// Number of failed readiness checks per log line.
-const READY_LOOKS: u32 = 60;
+const READY_LOG_EVERY: u32 = 60;
 
 /// All that the tasks of the connector share.
 pub struct Connector {
@@ -58,21 +58,21 @@ pub struct Connector {
 /// no message contents.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error("{0}")]
-struct Later(String);
+struct Transient(String);
 
-impl From<okno_client::CallError> for Later {
+impl From<okno_client::CallError> for Transient {
     fn from(error: okno_client::CallError) -> Self {
         Self(format!("Кластер не выполнил вызов: {}", error.reason()))
     }
 }
 
-impl From<okno_connectors::notes::Unnoted> for Later {
+impl From<okno_connectors::notes::Unnoted> for Transient {
     fn from(error: okno_connectors::notes::Unnoted) -> Self {
         Self(format!("Канал не принял запись: {error}"))
     }
 }
 
-impl From<okno_signing::Error> for Later {
+impl From<okno_signing::Error> for Transient {
     fn from(error: okno_signing::Error) -> Self {
         Self(format!("Средство подписи недоступно: {error}"))
     }
@@ -85,7 +85,7 @@ fn heavy<T>(bytes: usize, work: impl FnOnce() -> T) -> T {
 
 impl Connector {
     /// Reads the modules. Needs a runtime with several threads.
-    pub fn new(client: Client, channel: &str, own: settings::Own) -> anyhow::Result<Self> {
+    pub fn new(client: Client, channel: &str, own: settings::SmevSettings) -> anyhow::Result<Self> {
         Ok(Self {
             notes: Notes::new(client.clone(), channel.to_owned()),
             client,
@@ -125,12 +125,12 @@ impl Connector {
     /// notes.
     async fn ready(&self) {
         let probe = v1::message_note::Said::Find(v1::FindMessage::default());
-        let mut looks = 0_u32;
+        let mut attempts = 0_u32;
         while let Err(error) = self.notes.say(probe.clone()).await {
-            if looks.is_multiple_of(READY_LOOKS) {
+            if attempts.is_multiple_of(READY_LOG_EVERY) {
                 tracing::warn!(channel = self.channel, %error, "the channel does not take this connector yet");
             }
-            looks = looks.wrapping_add(1);
+            attempts = attempts.wrapping_add(1);
             tokio::time::sleep(READY_PAUSE).await;
         }
     }

@@ -1,6 +1,6 @@
 //! MTOM: an envelope and its files as the parts of one `multipart/related` body (RFC 2387, XOP).
 
-use crate::xml::{Wrong, wrong};
+use crate::xml::{Invalid, invalid};
 use bytes::Bytes;
 
 /// Limit on the number of MIME parts in one body.
@@ -19,15 +19,17 @@ pub struct Parts {
 
 impl Parts {
     /// Splits a body into parts. A body that is not multipart is just the envelope.
-    pub fn of(content_type: &str, body: &Bytes) -> Result<Self, Wrong> {
+    pub fn of(content_type: &str, body: &Bytes) -> Result<Self, Invalid> {
         if !content_type.trim_start().to_ascii_lowercase().starts_with("multipart/") {
             return Ok(Self { envelope: body.clone(), others: Vec::new() });
         }
         let boundary =
             parameter(content_type, "boundary").filter(|found| (1..=BOUNDARY_MAX).contains(&found.len()));
-        let Some(boundary) = boundary else { return wrong("MTOM: не назван разделитель") };
+        let Some(boundary) = boundary else {
+            return invalid("MTOM: не назван разделитель");
+        };
         let delimiter = format!("\r\n--{boundary}").into_bytes();
-        let broken = || Wrong("MTOM: сообщение оборвано или испорчено".into());
+        let broken = || Invalid("MTOM: сообщение оборвано или испорчено".into());
         // The first delimiter needs no line before it.
         let first = &delimiter[2..];
         let mut at = find(body, first).ok_or_else(broken)? + first.len();

@@ -3,13 +3,13 @@
 //! acknowledged last.
 
 use crate::{
-    Connector, Later,
+    Connector, Transient,
     envelope::Response,
     fault::Reaction,
     ids,
-    receive::{Came, LINE_MAX, UNREADABLE, as_signed, content, fingerprint, patiently},
+    receive::{LINE_MAX, UNREADABLE, VerifiedMessage, as_signed, content, fingerprint, with_retries},
     soap::Receipt,
-    xml::{self, Wrong},
+    xml::{self, Invalid},
 };
 use bytes::Bytes;
 use jiff::Timestamp;
@@ -17,7 +17,7 @@ use okno_client::{
     state::{Answer, Outcome},
     v1::{self, message_note::Said},
 };
-use okno_data_kinds::{About, Error, Kind, Serves};
+use okno_data_kinds::{Error, Kind, MessageInfo, Serves};
 
 /// Reason code for parking an inbound message whose response SMEV refused.
 const RESPONSE_REFUSED: &str = "RESPONSE_REFUSED";
@@ -27,54 +27,61 @@ struct Served {
     answer: Answer,
     response: Response,
     /// The inbound message to store, still without its body and id.
-    letter: v1::LetterCame,
+    inbound: v1::LetterCame,
 }
 
 impl Connector {
     /// Stores an inbound request and sends its response. The inner error means that an attachment is forged.
-    pub(crate) async fn provide(&self, came: Came<'_, '_>) -> Result<Result<(), Wrong>, Later> {
-        let id = ids::of_response(came.id, Timestamp::now());
-        let envelope = match patiently(|| self.prepare(came, &id)).await? {
+    pub(crate) async fn provide(
+        &self,
+        incoming: VerifiedMessage<'_, '_>,
+    ) -> Result<Result<(), Invalid>, Transient> {
+        let id = ids::of_response(incoming.id, Timestamp::now());
+        let envelope = match with_retries(|| self.prepare(incoming, &id)).await? {
             Ok(Some(envelope)) => envelope,
             done => return Ok(done.map(|_| ())),
         };
-        let refused = patiently(|| async {
+        let refused = with_retries(|| async {
             match self.send("SendResponse", &id, envelope.clone()).await? {
                 Receipt::Taken => Ok(None),
-                Receipt::Fault(fault, _) if fault.name.is_empty() => Err(Later(fault.told())),
+                Receipt::Fault(fault, _) if fault.name.is_empty() => Err(Transient(fault.describe())),
                 Receipt::Fault(fault, _)
                     if matches!(fault.reaction(), Some(Reaction::Repeat | Reaction::Anew)) =>
                 {
-                    Err(Later(fault.told()))
+                    Err(Transient(fault.describe()))
                 }
                 Receipt::Fault(fault, _) => Ok(Some(fault)),
             }
         });
         if let Some(fault) = refused.await? {
-            let summary = format!("Наш ответ на запрос не отправлен. {}", fault.told());
+            let summary = format!("Наш ответ на запрос не отправлен. {}", fault.describe());
             let answer = Answer {
                 outcome: Outcome::Refused,
                 summary,
-                message_id: came.id.to_owned(),
+                message_id: incoming.id.to_owned(),
                 ..Answer::default()
             };
-            let known_as = format!("unanswered:{}", came.id);
-            patiently(|| self.park(&known_as, RESPONSE_REFUSED, answer.clone(), came.reply)).await?;
+            let known_as = format!("unanswered:{}", incoming.id);
+            with_retries(|| self.park(&known_as, RESPONSE_REFUSED, answer.clone(), incoming.reply)).await?;
         }
         Ok(Ok(()))
     }
 
     /// Stores a request with its response in the cluster and returns the envelope to send, or `None` if no
     /// response is expected.
-    async fn prepare(&self, came: Came<'_, '_>, id: &str) -> Result<Result<Option<Bytes>, Wrong>, Later> {
-        let attachments = match self.unpack(came.signed, came.parts).await? {
+    async fn prepare(
+        &self,
+        incoming: VerifiedMessage<'_, '_>,
+        id: &str,
+    ) -> Result<Result<Option<Bytes>, Invalid>, Transient> {
+        let attachments = match self.unpack(incoming.signed, incoming.parts).await? {
             Ok(attachments) => attachments,
             Err(forged) => return Ok(Err(forged)),
         };
         let test =
-            came.signed.provided().is_some_and(|provided| xml::child(provided, "TestMessage").is_some());
-        let about = About { id: id.to_owned(), now: Timestamp::now(), test };
-        let Served { mut answer, response, mut letter } = match self.serve(came, &about).await? {
+            incoming.signed.provided().is_some_and(|provided| xml::child(provided, "TestMessage").is_some());
+        let about = MessageInfo { id: id.to_owned(), now: Timestamp::now(), test };
+        let Served { mut answer, response, mut inbound } = match self.serve(incoming, &about).await? {
             Ok(served) => served,
             Err(error) => {
                 let code = if error.is_setup() { "FAILURE" } else { "UNKNOWN_REQUEST_DESCRIPTION" };
@@ -86,7 +93,7 @@ impl Connector {
                     },
                     // Do not reveal details of module errors to the requester.
                     response: Response::Rejected(code, "Запрос не удалось обработать".to_owned()),
-                    letter: v1::LetterCame {
+                    inbound: v1::LetterCame {
                         kind: "smev.refused".into(),
                         parked: UNREADABLE.into(),
                         ..Default::default()
@@ -96,46 +103,50 @@ impl Connector {
         };
         if test {
             // A test message must change no case.
-            (letter.about, letter.settled) = (String::new(), true);
+            (inbound.about, inbound.settled) = (String::new(), true);
         }
         // A broadcast names nobody to answer.
-        let envelope = match xml::text_of(came.signed.element, "ReplyTo").as_str() {
+        let envelope = match xml::text_of(incoming.signed.element, "ReplyTo").as_str() {
             "" => None,
             to => Some(
                 self.seal(&self.smev.writer().response(id, to, &response))
                     .await?
-                    .map_err(|why| Later(why.0))?,
+                    .map_err(|why| Transient(why.0))?,
             ),
         };
         let sent = envelope.as_deref().unwrap_or_default();
-        (answer.message_id, answer.answer_id) = (came.id.to_owned(), id.to_owned());
+        (answer.message_id, answer.answer_id) = (incoming.id.to_owned(), id.to_owned());
         (answer.signed_by, answer.test, answer.attachments) =
-            (self.signed_by(came).await?, test, attachments);
-        self.tell_of_lost(came, &answer).await?;
-        letter.subject = xml::line(&answer.summary, LINE_MAX);
-        let kept = self.keep(answer, Some(came.reply), sent).await?;
-        let letter =
-            v1::LetterCame { outside_id: came.id.to_owned(), body: kept.body, files: kept.files, ..letter };
-        if self.bring(letter.clone()).await? && envelope.is_some() {
+            (self.signed_by(incoming).await?, test, attachments);
+        self.park_if_lost(incoming, &answer).await?;
+        inbound.subject = xml::one_line(&answer.summary, LINE_MAX);
+        let kept = self.to_body(answer, Some(incoming.reply), sent).await?;
+        let inbound = v1::LetterCame {
+            outside_id: incoming.id.to_owned(),
+            body: kept.body,
+            files: kept.files,
+            ..inbound
+        };
+        if self.submit(inbound.clone()).await? && envelope.is_some() {
             // The response stored earlier may never have been sent, so store this one too, marked as settled.
-            let outside_id = format!("{}:{}", came.id, fingerprint(sent));
+            let outside_id = format!("{}:{}", incoming.id, fingerprint(sent));
             let again = v1::LetterCame {
                 outside_id,
                 about: String::new(),
                 parked: String::new(),
                 settled: true,
-                ..letter
+                ..inbound
             };
-            self.bring(again).await?;
+            self.submit(again).await?;
         }
         Ok(Ok(envelope))
     }
 
     /// Submits an inbound message and returns true if it is a duplicate. A query changes nothing, so it is
     /// answered even if there is no room to store it.
-    async fn bring(&self, letter: v1::LetterCame) -> Result<bool, Later> {
-        let (id, settled) = (letter.outside_id.clone(), letter.settled && letter.parked.is_empty());
-        match self.notes.say(Said::Letter(letter)).await {
+    async fn submit(&self, inbound: v1::LetterCame) -> Result<bool, Transient> {
+        let (id, settled) = (inbound.outside_id.clone(), inbound.settled && inbound.parked.is_empty());
+        match self.notes.say(Said::Letter(inbound)).await {
             Err(refused) if settled && refused.0 == "CHANNEL_FULL" => {
                 tracing::warn!(
                     id,
@@ -147,7 +158,11 @@ impl Connector {
         }
     }
 
-    async fn serve(&self, came: Came<'_, '_>, about: &About) -> Result<Result<Served, Error>, Later> {
+    async fn serve(
+        &self,
+        came: VerifiedMessage<'_, '_>,
+        about: &MessageInfo,
+    ) -> Result<Result<Served, Error>, Transient> {
         let read = || {
             let content =
                 content(came.signed).ok_or_else(|| Error::Unreadable("в запросе нет содержимого".into()))?;
@@ -182,7 +197,7 @@ impl Connector {
         if answer.summary.is_empty() {
             answer.summary = format!("Запрос {} из СМЭВ", kind.code());
         }
-        let letter = v1::LetterCame {
+        let inbound = v1::LetterCame {
             // Status queries are not attached to the case, so that they cannot use up its limit on inbound
             // messages.
             about: if asks_progress { String::new() } else { case_id },
@@ -190,7 +205,7 @@ impl Connector {
             settled: asks_progress,
             ..Default::default()
         };
-        Ok(response.map(|response| Served { answer, response, letter }))
+        Ok(response.map(|response| Served { answer, response, inbound }))
     }
 }
 

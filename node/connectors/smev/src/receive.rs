@@ -2,14 +2,14 @@
 //! cluster, acknowledge.
 
 use crate::{
-    Connector, Later, canonical, dsig,
+    Connector, Transient, canonical, dsig,
     envelope::Queue,
     heavy,
     http::Reply,
     mtom::Parts,
     received::{self, Signed},
     soap,
-    xml::{self, Wrong},
+    xml::{self, Invalid},
 };
 use okno_backoff::Backoff;
 use okno_client::{
@@ -31,13 +31,13 @@ pub const LINE_MAX: usize = 300;
 pub const TEXT_MAX: usize = 2_000;
 /// How long processing is retried while the signer or the cluster is unavailable. After that, SMEV redelivers
 /// the message.
-const PATIENCE: Duration = Duration::from_secs(600);
+const RETRY_FOR: Duration = Duration::from_secs(600);
 const PAUSE_MIN: Duration = Duration::from_millis(100);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
 
 /// A message that SMEV has signed.
 #[derive(Clone, Copy)]
-pub struct Came<'a, 'i> {
+pub struct VerifiedMessage<'a, 'i> {
     pub reply: &'a Reply,
     pub parts: &'a Parts,
     pub signed: Signed<'a, 'i>,
@@ -47,9 +47,11 @@ pub struct Came<'a, 'i> {
     pub by: &'a str,
 }
 
-/// Retries a step with backoff until it succeeds or `PATIENCE` elapses.
-pub async fn patiently<T, F: Future<Output = Result<T, Later>>>(step: impl Fn() -> F) -> Result<T, Later> {
-    let (until, mut backoff) = (Instant::now() + PATIENCE, Backoff::new(PAUSE_MIN, PAUSE_MAX));
+/// Retries a step with backoff until it succeeds or `RETRY_FOR` elapses.
+pub async fn with_retries<T, F: Future<Output = Result<T, Transient>>>(
+    step: impl Fn() -> F,
+) -> Result<T, Transient> {
+    let (until, mut backoff) = (Instant::now() + RETRY_FOR, Backoff::new(PAUSE_MIN, PAUSE_MAX));
     loop {
         match step().await {
             Err(why) if Instant::now() < until => {
@@ -71,15 +73,15 @@ pub fn fingerprint(bytes: &[u8]) -> String {
 impl Connector {
     /// Polls a queue and processes one message; returns false if the queue is empty. `came` is called as soon
     /// as a message is found.
-    pub(crate) async fn take(&self, queue: Queue, came: impl FnOnce()) -> Result<bool, Later> {
+    pub(crate) async fn poll_once(&self, queue: Queue, came: impl FnOnce()) -> Result<bool, Transient> {
         let reply = &self.call(&self.smev.writer().get(queue, jiff::Timestamp::now())).await?;
-        let unread = async |why: &Wrong| {
+        let unread = async |why: &Invalid| {
             // A reply without ids is a proxy's error page, so there is nothing to store or acknowledge.
             if reply.glimpse.id.is_empty() && reply.glimpse.original.is_empty() {
-                return Err(soap::strange(reply, why));
+                return Err(soap::unexpected(reply, why));
             }
             let reason = if reply.oversized.is_some() { TOO_LARGE } else { MALFORMED };
-            self.turn_away(reply, (&reply.glimpse.id, &reply.glimpse.original), reason, why).await
+            self.refuse(reply, (&reply.glimpse.id, &reply.glimpse.original), reason, why).await
         };
         let parts = match soap::parts(reply) {
             Ok(parts) => parts,
@@ -90,7 +92,7 @@ impl Connector {
             Err(why) => return unread(&why).await,
         };
         let found = match received::body(&document, queue.operation()) {
-            Ok(Err(fault)) => return Err(Later(fault.told())),
+            Ok(Err(fault)) => return Err(Transient(fault.describe())),
             Ok(Ok(answer)) => Signed::of_queue(answer, queue),
             Err(why) => Err(why),
         };
@@ -101,43 +103,43 @@ impl Connector {
         };
         came();
         let (id, original) = (signed.id(), signed.original());
-        let by = match patiently(|| self.verify(signed)).await? {
+        let by = match with_retries(|| self.verify(signed)).await? {
             Ok(verified) => verified.name,
-            Err(why) => return self.turn_away(reply, (&id, &original), SIGNATURE, &why).await,
+            Err(why) => return self.refuse(reply, (&id, &original), SIGNATURE, &why).await,
         };
         // A status has no id, so duplicates are detected by a hash of its content.
         let known_as = match id.as_str() {
             "" => fingerprint(canonical::transform(signed.element).unwrap_or_default().as_bytes()),
             id => id.to_ascii_lowercase(),
         };
-        let message = Came { reply, parts: &parts, signed, id: &known_as, by: &by };
+        let message = VerifiedMessage { reply, parts: &parts, signed, id: &known_as, by: &by };
         let taken = match queue {
             Queue::Requests => self.provide(message).await?,
-            Queue::Responses | Queue::Statuses => patiently(|| self.answer(message)).await?,
+            Queue::Responses | Queue::Statuses => with_retries(|| self.answer(message)).await?,
         };
         match taken {
             Ok(()) => self.settle(&id, true).await,
-            Err(why) => self.turn_away(reply, (&id, &original), SIGNATURE, &why).await,
+            Err(why) => self.refuse(reply, (&id, &original), SIGNATURE, &why).await,
         }
     }
 
-    async fn settle(&self, id: &str, accepted: bool) -> Result<bool, Later> {
+    async fn settle(&self, id: &str, accepted: bool) -> Result<bool, Transient> {
         if !id.is_empty() {
-            patiently(|| self.acknowledge(id, accepted)).await?;
+            with_retries(|| self.acknowledge(id, accepted)).await?;
         }
         Ok(true)
     }
 
     /// Parks an unverifiable message and acknowledges it as refused. The request that it names keeps waiting.
-    async fn turn_away(
+    async fn refuse(
         &self,
         reply: &Reply,
         (id, original): (&str, &str),
         reason: &str,
-        why: &Wrong,
-    ) -> Result<bool, Later> {
+        why: &Invalid,
+    ) -> Result<bool, Transient> {
         tracing::warn!(id, original, reason, %why, "a message from SMEV is refused");
-        let summary = xml::line(&format!("Сообщение из СМЭВ не принято: {why}"), LINE_MAX);
+        let summary = xml::one_line(&format!("Сообщение из СМЭВ не принято: {why}"), LINE_MAX);
         let answer = Answer {
             outcome: Outcome::Refused,
             summary: summary.clone(),
@@ -152,18 +154,18 @@ impl Connector {
         } else {
             format!("refused:{id}:{}", fingerprint(&reply.body))
         };
-        patiently(|| self.park(&known_as, reason, answer.clone(), reply)).await?;
+        with_retries(|| self.park(&known_as, reason, answer.clone(), reply)).await?;
         if !original.is_empty() {
             let effect = v1::AnswerEffect::Progress.into();
             let (outside_id, answer_id) = (original.to_owned(), format!("{known_as}:told"));
-            let told = Said::Answer(v1::AnswerCame {
+            let progress_note = Said::Answer(v1::AnswerCame {
                 outside_id,
                 answer_id,
                 effect,
                 text: summary,
                 ..Default::default()
             });
-            patiently(|| async { Ok(self.notes.say(told.clone()).await?) }).await?;
+            with_retries(|| async { Ok(self.notes.say(progress_note.clone()).await?) }).await?;
         }
         // A message without an id cannot be acknowledged and will be redelivered, so pause before the next
         // poll.
@@ -176,13 +178,13 @@ impl Connector {
         reason: &str,
         answer: Answer,
         reply: &Reply,
-    ) -> Result<(), Later> {
+    ) -> Result<(), Transient> {
         let find = v1::FindMessage { outside_id: String::new(), answer_id: known_as.to_owned() };
         if self.notes.say(Said::Find(find)).await?.duplicate {
             return Ok(());
         }
-        let subject = xml::line(&answer.summary, LINE_MAX);
-        let kept = self.keep(answer, Some(reply), &[]).await?;
+        let subject = xml::one_line(&answer.summary, LINE_MAX);
+        let kept = self.to_body(answer, Some(reply), &[]).await?;
         let letter = v1::LetterCame {
             outside_id: known_as.to_owned(),
             kind: "smev.refused".to_owned(),
@@ -198,7 +200,7 @@ impl Connector {
 
     /// Returns the sender's name if the sender's own signature is present and valid, otherwise SMEV's, which
     /// vouches for the sender.
-    pub(crate) async fn signed_by(&self, came: Came<'_, '_>) -> Result<String, Later> {
+    pub(crate) async fn signed_by(&self, came: VerifiedMessage<'_, '_>) -> Result<String, Transient> {
         let own =
             xml::child(came.signed.element, "SenderInformationSystemSignature").zip(came.signed.provided());
         let claim = own.and_then(|(holder, provided)| {
@@ -223,7 +225,7 @@ pub fn as_signed<T>(
         if content.descendants().all(|node| node.is_element() || node.is_text()) {
             return read(content);
         }
-        let unreadable = |why: Wrong| okno_data_kinds::Error::Unreadable(why.0);
+        let unreadable = |why: Invalid| okno_data_kinds::Error::Unreadable(why.0);
         let signed = canonical::transform(content).map_err(unreadable)?;
         read(xml::parse(signed.as_bytes()).map_err(unreadable)?.root_element())
     })

@@ -6,7 +6,7 @@ use crate::{
     envelope::{Queue, SOAP, TYPES},
     fault::Fault,
     ids,
-    xml::{self, Wrong, only, wrong},
+    xml::{self, Invalid, invalid, only},
 };
 use roxmltree::{Document, Node};
 
@@ -14,14 +14,14 @@ use roxmltree::{Document, Node};
 pub fn body<'a, 'i>(
     document: &'a Document<'i>,
     operation: &str,
-) -> Result<Result<Node<'a, 'i>, Fault>, Wrong> {
+) -> Result<Result<Node<'a, 'i>, Fault>, Invalid> {
     let envelope = document.root_element();
     if !envelope.has_tag_name((SOAP, "Envelope")) {
-        return wrong("это не конверт SOAP");
+        return invalid("это не конверт SOAP");
     }
     let mut within = only(envelope, "Body")?.children().filter(Node::is_element);
     let (Some(answer), None) = (within.next(), within.next()) else {
-        return wrong("в конверте не один элемент");
+        return invalid("в конверте не один элемент");
     };
     if answer.has_tag_name((SOAP, "Fault")) {
         return Ok(Err(Fault::of_soap(answer)));
@@ -30,7 +30,7 @@ pub fn body<'a, 'i>(
     if name.name().strip_suffix("Response") != Some(operation)
         || !name.namespace().is_some_and(|own| own.starts_with(TYPES))
     {
-        return wrong(format!("это не ответ на {operation}"));
+        return invalid(format!("это не ответ на {operation}"));
     }
     Ok(Ok(answer))
 }
@@ -46,7 +46,7 @@ pub struct Signed<'a, 'i> {
 
 impl<'a, 'i> Signed<'a, 'i> {
     /// The message in the answer to a poll; `None`: the queue is empty.
-    pub fn of_queue(answer: Node<'a, 'i>, queue: Queue) -> Result<Option<Self>, Wrong> {
+    pub fn of_queue(answer: Node<'a, 'i>, queue: Queue) -> Result<Option<Self>, Invalid> {
         if answer.first_element_child().is_none() {
             return Ok(None);
         }
@@ -60,17 +60,17 @@ impl<'a, 'i> Signed<'a, 'i> {
     }
 
     /// The receipt for something that we sent.
-    pub fn of_receipt(answer: Node<'a, 'i>) -> Result<Self, Wrong> {
+    pub fn of_receipt(answer: Node<'a, 'i>) -> Result<Self, Invalid> {
         Ok(Self { holder: answer, element: only(answer, "MessageMetadata")? })
     }
 
     /// Returns the signature, if its digest matches this element and it names one of SMEV's `certificates`
     /// (DER).
-    pub fn claim(&self, certificates: &[Vec<u8>]) -> Result<Claim, Wrong> {
-        let holder = only(self.holder, "SMEVSignature").or_else(|_| wrong("нет подписи СМЭВ"))?;
+    pub fn claim(&self, certificates: &[Vec<u8>]) -> Result<Claim, Invalid> {
+        let holder = only(self.holder, "SMEVSignature").or_else(|_| invalid("нет подписи СМЭВ"))?;
         let claim = dsig::claim(holder, self.element)?;
         if !certificates.contains(&claim.certificate) {
-            return wrong("подписано не сертификатом СМЭВ");
+            return invalid("подписано не сертификатом СМЭВ");
         }
         Ok(claim)
     }
@@ -105,7 +105,7 @@ impl<'a, 'i> Signed<'a, 'i> {
 /// Scans unparsed bytes for message ids, chunk by chunk, so that even an unparsable message can be
 /// acknowledged as refused.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Glimpse {
+pub struct IdScanner {
     /// The last `MessageId` seen, which is SMEV's because its metadata follows the sender's data; empty if
     /// there was none.
     pub id: String,
@@ -115,7 +115,7 @@ pub struct Glimpse {
     tail: Vec<u8>,
 }
 
-impl Glimpse {
+impl IdScanner {
     const NAME: &[u8] = b"MessageId>";
     const TAIL: usize = 64;
 

@@ -2,12 +2,12 @@
 //! only then is it sent. A redelivery resends the stored bytes unchanged.
 
 use crate::{
-    Connector, Later, dsig,
+    Connector, Transient, dsig,
     envelope::Request,
     fault::Reaction,
     heavy, ids,
     soap::Receipt,
-    xml::{self, Wrong},
+    xml::{self, Invalid},
 };
 use bytes::Bytes;
 use jiff::{SignedDuration, Timestamp};
@@ -16,7 +16,7 @@ use okno_client::{
     v1::{self, message_note::Said},
 };
 use okno_connectors::{Handler, Message, Verdict, Work, message::BODY_BYTES_MAX};
-use okno_data_kinds::{About, Kind};
+use okno_data_kinds::{Kind, MessageInfo};
 use std::sync::Arc;
 
 /// The connector as a handler of the channel's messages.
@@ -24,14 +24,14 @@ pub struct Sender(pub Arc<Connector>);
 
 /// The reason that a request cannot be sent.
 pub enum Stop {
-    Later(Later),
+    Later(Transient),
     /// The request is invalid and can never be sent.
     Reject(String),
     /// An operator must fix something first.
     Operator(String),
 }
 
-impl<T: Into<Later>> From<T> for Stop {
+impl<T: Into<Transient>> From<T> for Stop {
     fn from(later: T) -> Self {
         Self::Later(later.into())
     }
@@ -52,7 +52,7 @@ fn postponed(reason: String) -> v1::PostponeMessage {
 impl Handler for Sender {
     async fn handle(&self, message: Message, work: Work) -> Verdict {
         let is_feed = self.0.kinds.get(&message.kind).is_some_and(Kind::is_feed);
-        let verdict = match self.0.carry(&message, &work).await {
+        let verdict = match self.0.deliver(&message, &work).await {
             Ok(verdict) => verdict,
             Err(Stop::Later(later)) => Verdict::Postpone(postponed(later.0)),
             Err(Stop::Reject(reason)) => Verdict::Reject { reason, body: None },
@@ -71,8 +71,8 @@ impl Handler for Sender {
 }
 
 impl Connector {
-    async fn carry(&self, message: &Message, work: &Work) -> Result<Verdict, Stop> {
-        let (id, envelope) = match self.left_before(message, work).await? {
+    async fn deliver(&self, message: &Message, work: &Work) -> Result<Verdict, Stop> {
+        let (id, envelope) = match self.earlier_send(message, work).await? {
             Some(left) => left,
             None => {
                 let kind = self.kinds.get(&message.kind);
@@ -86,12 +86,12 @@ impl Connector {
                     extras.map(serde_json::from_value).transpose().map_err(malformed)?.unwrap_or_default();
                 if kind.is_local() {
                     let answer =
-                        tokio::task::block_in_place(|| kind.answer_here(&fields)).map_err(of_kind)?;
+                        tokio::task::block_in_place(|| kind.answer_locally(&fields)).map_err(of_kind)?;
                     let body = serde_json::to_vec(&answer).map_err(malformed)?;
                     return Ok(Verdict::complete(answer.summary, body));
                 }
-                let (id, envelope) = self.make((message, work), kind, &fields, &extras).await?;
-                self.leaves((message, work), &id, &envelope).await?;
+                let (id, envelope) = self.build((message, work), kind, &fields, &extras).await?;
+                self.record_send((message, work), &id, &envelope).await?;
                 (id, envelope)
             }
         };
@@ -99,7 +99,7 @@ impl Connector {
             return Ok(Verdict::Await);
         };
         tracing::warn!(request = message.id, id, fault = fault.name, "SMEV does not take a request");
-        let reason = fault.told();
+        let reason = fault.describe();
         let body = Some(bytes).filter(|bytes| bytes.len() <= BODY_BYTES_MAX / 4);
         // A fault without a name comes from a server or proxy error, so retry.
         let unknown = if fault.name.is_empty() { Reaction::Repeat } else { Reaction::Operator };
@@ -128,7 +128,11 @@ impl Connector {
     }
 
     /// Returns the stored id and bytes of an earlier send, if there was one and they are readable.
-    async fn left_before(&self, message: &Message, work: &Work) -> Result<Option<(String, Bytes)>, Later> {
+    async fn earlier_send(
+        &self,
+        message: &Message,
+        work: &Work,
+    ) -> Result<Option<(String, Bytes)>, Transient> {
         let Some((id, body)) = work.left.clone() else { return Ok(None) };
         let request = v1::FetchBodyRequest {
             channel: self.channel.clone(),
@@ -146,7 +150,7 @@ impl Connector {
         }
     }
 
-    async fn make(
+    async fn build(
         &self,
         (message, work): (&Message, &Work),
         kind: &Kind,
@@ -156,7 +160,10 @@ impl Connector {
         let (now, test) = (Timestamp::now(), self.smev.test || extras.test);
         let id = work.left.as_ref().map_or_else(|| ids::fresh(now, test), |(id, _)| id.clone());
         let (content, personal_signature) = if extras.content.is_empty() && extras.signature.is_empty() {
-            (kind.request(fields, &About { id: id.clone(), now, test }).map_err(of_kind)?, String::new())
+            (
+                kind.request(fields, &MessageInfo { id: id.clone(), now, test }).map_err(of_kind)?,
+                String::new(),
+            )
         } else {
             self.ready_made(kind, extras).await?
         };
@@ -183,8 +190,9 @@ impl Connector {
     /// Validates ready-made content and an officer's signature over it. Returns only the root element of
     /// each.
     async fn ready_made(&self, kind: &Kind, extras: &Extras) -> Result<(String, String), Stop> {
-        let element =
-            |text: &str| Ok::<_, Wrong>(text[xml::parse(text.as_bytes())?.root_element().range()].to_owned());
+        let element = |text: &str| {
+            Ok::<_, Invalid>(text[xml::parse(text.as_bytes())?.root_element().range()].to_owned())
+        };
         let content = element(&extras.content).map_err(malformed)?;
         kind.check(&content).map_err(of_kind)?;
         if extras.signature.is_empty() {
@@ -194,7 +202,7 @@ impl Connector {
         let both = format!("<both><signature>{signature}</signature>{content}</both>");
         let both = xml::parse(both.as_bytes()).map_err(malformed)?;
         let both = both.root_element();
-        let refused = |why: Wrong| Stop::Reject(format!("Подпись сотрудника не принята: {why}"));
+        let refused = |why: Invalid| Stop::Reject(format!("Подпись сотрудника не принята: {why}"));
         let (holder, signed) =
             both.first_element_child().zip(both.last_element_child()).ok_or_else(|| malformed("content"))?;
         dsig::claim(holder, signed).map_err(refused)?.verify(&self.signer).await?.map_err(refused)?;
@@ -203,7 +211,7 @@ impl Connector {
 
     /// Stores a message's id and bytes in the channel. After that it may be sent, and its id survives a
     /// crash.
-    async fn leaves(
+    async fn record_send(
         &self,
         (message, work): (&Message, &Work),
         id: &str,

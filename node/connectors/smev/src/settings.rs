@@ -28,7 +28,7 @@ struct FileV1 {
 
 /// The settings specific to the SMEV connector.
 #[derive(Debug)]
-pub struct Own {
+pub struct SmevSettings {
     pub signer: SignerSocket,
     pub kinds: okno_data_kinds::Setup,
     pub smev: Smev,
@@ -176,7 +176,7 @@ pub(crate) fn certificates(path: &Path) -> Result<Vec<rustls::pki_types::Certifi
 }
 
 /// Reads and validates a settings file. Errors name the file and the key.
-pub fn load(path: &Path) -> Result<(Attachment, Own)> {
+pub fn load(path: &Path) -> Result<(Attachment, SmevSettings)> {
     read(path, parse)
 }
 
@@ -186,10 +186,10 @@ pub fn kinds(path: &Path) -> Result<okno_data_kinds::Setup> {
     struct Part {
         kinds: okno_data_kinds::Setup,
     }
-    read(path, |text, folder| Ok(toml::from_str::<Part>(text)?.kinds.beside(folder)))
+    read(path, |text, folder| Ok(toml::from_str::<Part>(text)?.kinds.relative_to(folder)))
 }
 
-fn parse(text: &str, folder: &Path) -> Result<(Attachment, Own)> {
+fn parse(text: &str, folder: &Path) -> Result<(Attachment, SmevSettings)> {
     let FileV1 { format, okno, connector, mut signer, kinds, mut smev, ftp } = toml::from_str(text)?;
     ensure!(format == FORMAT, "format: expected {FORMAT}");
     let bounds: [(&str, u64, RangeInclusive<u64>); 9] = [
@@ -222,5 +222,8 @@ fn parse(text: &str, folder: &Path) -> Result<(Attachment, Own)> {
     smev.ca = smev.ca.map(|path| folder.join(path));
     smev.proxy_credentials_file = smev.proxy_credentials_file.map(|path| folder.join(path));
     signer.socket = folder.join(signer.socket);
-    Ok((Attachment::of(okno, connector, folder)?, Own { signer, kinds: kinds.beside(folder), smev, ftp }))
+    Ok((
+        Attachment::of(okno, connector, folder)?,
+        SmevSettings { signer, kinds: kinds.relative_to(folder), smev, ftp },
+    ))
 }

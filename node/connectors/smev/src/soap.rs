@@ -1,14 +1,14 @@
 //! Makes signed SOAP calls to SMEV and verifies its signatures.
 
 use crate::{
-    Connector, Later, dsig,
+    Connector, Transient, dsig,
     envelope::Unsigned,
     fault::{Fault, Reaction},
     heavy,
     http::Reply,
     mtom::Parts,
     received::{self, Signed},
-    xml::{self, Wrong},
+    xml::{self, Invalid},
 };
 use bytes::Bytes;
 use okno_signing::Verified;
@@ -22,14 +22,14 @@ pub enum Receipt {
 }
 
 /// Builds the error for a reply that is neither a valid response nor a fault, such as a proxy's error page.
-pub fn strange(reply: &Reply, why: &Wrong) -> Later {
-    Later(format!("Непонятный ответ СМЭВ (HTTP {}): {why}", reply.status.as_u16()))
+pub fn unexpected(reply: &Reply, why: &Invalid) -> Transient {
+    Transient(format!("Непонятный ответ СМЭВ (HTTP {}): {why}", reply.status.as_u16()))
 }
 
 impl Connector {
     /// Signs an operation and returns its envelope. The inner error means that the content can never be
     /// signed.
-    pub(crate) async fn seal(&self, unsigned: &Unsigned) -> Result<Result<Bytes, Wrong>, Later> {
+    pub(crate) async fn seal(&self, unsigned: &Unsigned) -> Result<Result<Bytes, Invalid>, Transient> {
         let signed_info = match heavy(unsigned.size(), || unsigned.signed_info()) {
             Ok(signed_info) => signed_info,
             Err(wrong) => return Ok(Err(wrong)),
@@ -41,13 +41,16 @@ impl Connector {
     }
 
     /// Signs and posts an operation that has no external content, such as a poll or an acknowledgement.
-    pub(crate) async fn call(&self, unsigned: &Unsigned) -> Result<Reply, Later> {
-        let envelope = self.seal(unsigned).await?.map_err(|wrong| Later(wrong.0))?;
+    pub(crate) async fn call(&self, unsigned: &Unsigned) -> Result<Reply, Transient> {
+        let envelope = self.seal(unsigned).await?.map_err(|wrong| Transient(wrong.0))?;
         self.http.post(unsigned.operation, envelope).await
     }
 
     /// Verifies that SMEV signed this element and returns the certificate's details.
-    pub(crate) async fn verify(&self, signed: Signed<'_, '_>) -> Result<Result<Verified, Wrong>, Later> {
+    pub(crate) async fn verify(
+        &self,
+        signed: Signed<'_, '_>,
+    ) -> Result<Result<Verified, Invalid>, Transient> {
         match heavy(signed.element.range().len(), || signed.claim(&self.smev.pinned)) {
             Ok(claim) => Ok(claim.verify(&self.signer).await?),
             Err(wrong) => Ok(Err(wrong)),
@@ -56,9 +59,14 @@ impl Connector {
 
     /// Posts a `SendRequest` or `SendResponse` for the message with this id. A receipt without SMEV's valid
     /// signature counts as no receipt.
-    pub(crate) async fn send(&self, operation: &str, id: &str, envelope: Bytes) -> Result<Receipt, Later> {
+    pub(crate) async fn send(
+        &self,
+        operation: &str,
+        id: &str,
+        envelope: Bytes,
+    ) -> Result<Receipt, Transient> {
         let reply = self.http.post(operation, envelope).await?;
-        let strange = |why: Wrong| strange(&reply, &why);
+        let strange = |why: Invalid| unexpected(&reply, &why);
         let parts = parts(&reply).map_err(strange)?;
         let document = xml::parse(&parts.envelope).map_err(strange)?;
         let answer = match received::body(&document, operation).map_err(strange)? {
@@ -70,12 +78,12 @@ impl Connector {
         self.verify(signed).await?.map_err(strange)?;
         let named = xml::text_of(signed.element, "MessageId");
         if !named.is_empty() && !named.eq_ignore_ascii_case(id) {
-            return Err(strange(Wrong("это квитанция другого сообщения".into())));
+            return Err(strange(Invalid("это квитанция другого сообщения".into())));
         }
         let status = xml::text_of(signed.element, "Status");
         if status.ends_with("RejectedBySmev") {
             return Ok(Receipt::Fault(
-                Fault { name: xml::line(&status, 64), text: String::new() },
+                Fault { name: xml::one_line(&status, 64), text: String::new() },
                 reply.body.clone(),
             ));
         }
@@ -83,24 +91,24 @@ impl Connector {
     }
 
     /// Acknowledges a message, so that SMEV does not redeliver it.
-    pub(crate) async fn acknowledge(&self, id: &str, accepted: bool) -> Result<(), Later> {
+    pub(crate) async fn acknowledge(&self, id: &str, accepted: bool) -> Result<(), Transient> {
         let reply = self.call(&self.smev.writer().ack(id, accepted)).await?;
         if reply.status.is_success() {
             return Ok(());
         }
-        let strange = |why: Wrong| strange(&reply, &why);
+        let strange = |why: Invalid| unexpected(&reply, &why);
         let parts = parts(&reply).map_err(strange)?;
         match received::body(&xml::parse(&parts.envelope).map_err(strange)?, "Ack").map_err(strange)? {
-            Err(fault) if fault.reaction() != Some(Reaction::Ignore) => Err(Later(fault.told())),
+            Err(fault) if fault.reaction() != Some(Reaction::Ignore) => Err(Transient(fault.describe())),
             _ => Ok(()),
         }
     }
 }
 
 /// The envelope and files of a reply that is not too large to be read.
-pub fn parts(reply: &Reply) -> Result<Parts, Wrong> {
+pub fn parts(reply: &Reply) -> Result<Parts, Invalid> {
     if reply.oversized.is_some() {
-        return Err(Wrong(format!("в нём {} байт, это больше допустимого", reply.size)));
+        return Err(Invalid(format!("в нём {} байт, это больше допустимого", reply.size)));
     }
     Parts::of(&reply.content_type, &reply.body)
 }

@@ -14,22 +14,22 @@ pub const ATTRIBUTES_MAX: usize = 256;
 /// A validation error in a message, described in Russian for users.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
-pub struct Wrong(pub String);
+pub struct Invalid(pub String);
 
-pub(crate) fn wrong<T>(why: impl Into<String>) -> Result<T, Wrong> {
-    Err(Wrong(why.into()))
+pub(crate) fn invalid<T>(why: impl Into<String>) -> Result<T, Invalid> {
+    Err(Invalid(why.into()))
 }
 
 /// Parses untrusted XML within the limits above. The caller must limit its size.
-pub fn parse(bytes: &[u8]) -> Result<Document<'_>, Wrong> {
-    let text = std::str::from_utf8(bytes).or_else(|_| wrong("текст не в кодировке UTF-8"))?;
-    measure(text)?;
+pub fn parse(bytes: &[u8]) -> Result<Document<'_>, Invalid> {
+    let text = std::str::from_utf8(bytes).or_else(|_| invalid("текст не в кодировке UTF-8"))?;
+    check_limits(text)?;
     let options = ParsingOptions { allow_dtd: false, nodes_limit: NODES_MAX, ..ParsingOptions::default() };
-    Document::parse_with_options(text, options).or_else(|error| wrong(format!("это не XML: {error}")))
+    Document::parse_with_options(text, options).or_else(|error| invalid(format!("это не XML: {error}")))
 }
 
 /// Checks the depth and attribute limits before a tree is built. Malformed XML is left to the parser.
-fn measure(mut rest: &str) -> Result<(), Wrong> {
+fn check_limits(mut rest: &str) -> Result<(), Invalid> {
     // The number of namespace declarations in scope for each open element.
     let mut open: Vec<usize> = Vec::new();
     while let Some((_, tag)) = rest.split_once('<') {
@@ -44,14 +44,14 @@ fn measure(mut rest: &str) -> Result<(), Wrong> {
             continue;
         }
         if tag.starts_with('!') {
-            return wrong("DTD и сущности не принимаются");
+            return invalid("DTD и сущности не принимаются");
         }
         let (mut attributes, mut declared) = (0, open.last().copied().unwrap_or(0));
         rest = tag;
         while let Some(at) = rest.find(['>', '"', '\'']) {
-            let (before, sign, after) = (&rest[..at], char::from(rest.as_bytes()[at]), &rest[at + 1..]);
+            let (before, delimiter, after) = (&rest[..at], char::from(rest.as_bytes()[at]), &rest[at + 1..]);
             rest = after;
-            if sign == '>' {
+            if delimiter == '>' {
                 if !before.ends_with('/') {
                     open.push(declared);
                 }
@@ -59,10 +59,10 @@ fn measure(mut rest: &str) -> Result<(), Wrong> {
             }
             attributes += 1;
             declared += usize::from(before.contains("xmlns:"));
-            rest = after.split_once(sign).map_or("", |(_, after)| after);
+            rest = after.split_once(delimiter).map_or("", |(_, after)| after);
         }
         if open.len() > DEPTH_MAX || attributes.max(declared) > ATTRIBUTES_MAX {
-            return wrong(format!("вложенность больше {DEPTH_MAX} или больше {ATTRIBUTES_MAX} атрибутов"));
+            return invalid(format!("вложенность больше {DEPTH_MAX} или больше {ATTRIBUTES_MAX} атрибутов"));
         }
     }
     Ok(())
@@ -80,11 +80,11 @@ pub fn child<'a, 'i>(node: Node<'a, 'i>, name: &'static str) -> Option<Node<'a, 
 
 /// Returns the only child with this local name. Duplicates are an error, because one could be verified and
 /// the other read.
-pub fn only<'a, 'i>(node: Node<'a, 'i>, name: &'static str) -> Result<Node<'a, 'i>, Wrong> {
+pub fn only<'a, 'i>(node: Node<'a, 'i>, name: &'static str) -> Result<Node<'a, 'i>, Invalid> {
     let mut found = children(node, name);
     match (found.next(), found.next()) {
         (Some(one), None) => Ok(one),
-        _ => wrong(format!("ожидается ровно один элемент {name}")),
+        _ => invalid(format!("ожидается ровно один элемент {name}")),
     }
 }
 
@@ -100,10 +100,10 @@ pub fn text_of(node: Node<'_, '_>, name: &'static str) -> String {
 }
 
 /// An element's text as base64, which may be broken into lines.
-pub fn binary(node: Node<'_, '_>) -> Result<Vec<u8>, Wrong> {
+pub fn binary(node: Node<'_, '_>) -> Result<Vec<u8>, Invalid> {
     let mut letters = text(node).into_bytes();
     letters.retain(|letter| !letter.is_ascii_whitespace());
-    BASE64_STANDARD.decode(letters).or_else(|_| wrong(format!("{}: это не base64", node.tag_name().name())))
+    BASE64_STANDARD.decode(letters).or_else(|_| invalid(format!("{}: это не base64", node.tag_name().name())))
 }
 
 /// Escapes text for an element or a double-quoted attribute. Characters that XML forbids become spaces.
@@ -125,7 +125,7 @@ pub fn escaped(text: &str) -> String {
 }
 
 /// Collapses untrusted text to one line of at most `most` characters.
-pub fn line(text: &str, most: usize) -> String {
+pub fn one_line(text: &str, most: usize) -> String {
     let words = text
         .split(|letter: char| letter.is_control() || letter.is_whitespace())
         .filter(|word| !word.is_empty());

@@ -13,7 +13,7 @@ use okno_smev::{
     fault::{Fault, Reaction},
     ids,
     mtom::Parts,
-    received::{self, Glimpse, Signed},
+    received::{self, IdScanner, Signed},
     xml,
 };
 use std::path::Path;
@@ -36,7 +36,7 @@ fn between<'a>(text: &'a str, start: &str, end: &str) -> &'a str {
 }
 
 /// Extracts the signature to verify from a `GetResponse` envelope.
-fn claim(envelope: &str) -> Result<dsig::Claim, xml::Wrong> {
+fn claim(envelope: &str) -> Result<dsig::Claim, xml::Invalid> {
     let document = xml::parse(envelope.as_bytes())?;
     Signed::of_queue(received::body(&document, "GetResponse")?.unwrap(), Queue::Responses)?
         .unwrap()
@@ -204,7 +204,7 @@ fn xml_is_read_within_bounds() {
 fn ids_are_found_in_what_is_not_parsed_wherever_it_is_cut() {
     let text = sample("signed/answer-get-response.xml");
     for size in [1, 7, 40, 5_000] {
-        let mut glimpse = Glimpse::default();
+        let mut glimpse = IdScanner::default();
         text.as_bytes().chunks(size).for_each(|piece| glimpse.feed(piece));
         assert_eq!((glimpse.id.as_str(), glimpse.original.as_str()), (ANSWER, ASKED), "{size}");
     }
@@ -239,7 +239,7 @@ fn faults_are_known_by_name_or_by_code() {
     );
     assert_eq!(invalid.reaction(), Some(Reaction::Reject));
     assert_eq!(
-        invalid.told(),
+        invalid.describe(),
         "СМЭВ не принял содержимое запроса (InvalidContent). SMEV-403 ValidationError: нет поля"
     );
     let inner = "<SignatureVerificationFault>CertificateIsExpired</SignatureVerificationFault>";

@@ -24,7 +24,7 @@ impl Severity {
 
     /// Decodes a severity received from another node. A higher value from a newer release maps to the highest
     /// known severity.
-    pub const fn of_number(number: u8) -> Self {
+    pub const fn from_number(number: u8) -> Self {
         if number <= Self::Warning as u8 { Self::Warning } else { Self::Alarm }
     }
 }
@@ -37,7 +37,7 @@ pub struct Kind {
     /// The Russian text for clerks. It has no measured values, which are in the alarm's reason.
     pub text_ru: &'static str,
     /// If true, every attached workstation is notified, whichever node raised the alarm.
-    pub tell: bool,
+    pub notify: bool,
     /// The name of the alarm's page in `docs/runbooks/`, without `.md`.
     pub runbook: &'static str,
 }
@@ -50,7 +50,7 @@ macro_rules! kinds {
             kind: $name,
             severity: Severity::$severity,
             text_ru: $text,
-            tell: $tell,
+            notify: $tell,
             runbook: $runbook,
         }),*];
     };
@@ -118,10 +118,10 @@ pub fn find(kind: &str) -> Option<&'static Kind> {
 
 /// Splits a text of the form `KIND: reason` from `okno-cluster` into the kind's static definition and the
 /// reason. If the kind is unknown, returns `None` and the whole text.
-pub fn of_text(text: &str) -> (Option<&'static Kind>, &str) {
+pub fn parse(text: &str) -> (Option<&'static Kind>, &str) {
     match text.split_once(": ") {
-        Some((kind, words)) => match find(kind) {
-            Some(row) => (Some(row), words),
+        Some((kind, reason)) => match find(kind) {
+            Some(row) => (Some(row), reason),
             None => (None, text),
         },
         None => (find(text), text),
@@ -145,15 +145,15 @@ mod tests {
     #[test]
     fn severities_travel_as_numbers() {
         for severity in [Severity::Warning, Severity::Alarm] {
-            assert_eq!(Severity::of_number(severity as u8), severity);
+            assert_eq!(Severity::from_number(severity as u8), severity);
         }
-        assert_eq!(Severity::of_number(200), Severity::Alarm);
+        assert_eq!(Severity::from_number(200), Severity::Alarm);
     }
 
     #[test]
     fn the_clusters_texts_name_a_kind() {
-        let (row, words) = of_text("HASH_TIE: row digest at index 7");
-        assert_eq!((row.map(|row| row.kind), words), (Some(HASH_TIE), "row digest at index 7"));
-        assert!(of_text("nothing known").0.is_none());
+        let (row, reason) = parse("HASH_TIE: row digest at index 7");
+        assert_eq!((row.map(|row| row.kind), reason), (Some(HASH_TIE), "row digest at index 7"));
+        assert!(parse("nothing known").0.is_none());
     }
 }

@@ -16,7 +16,7 @@ use std::{borrow::Cow, collections::BTreeMap, time::SystemTime};
 const REASON_CHARS_MAX: usize = 500;
 /// The maximum number of active alarms. [`KINDS`] has fewer rows, so this only limits kinds that are not in
 /// that table.
-const STANDING_MAX: usize = 64;
+const ACTIVE_MAX: usize = 64;
 
 /// A condition that needs an operator's attention.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,7 +44,7 @@ impl Alarm {
 
     /// Replaces the alarm's Russian text.
     #[must_use]
-    pub fn russian(mut self, text: impl Into<String>) -> Self {
+    pub fn with_text_ru(mut self, text: impl Into<String>) -> Self {
         self.text_ru = text.into();
         self
     }
@@ -58,38 +58,38 @@ impl<K: Into<Cow<'static, str>>, R: Into<String>> From<(K, R)> for Alarm {
 
 /// An active alarm and the time at which it was raised.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Standing {
+pub struct ActiveAlarm {
     pub alarm: Alarm,
     pub since: SystemTime,
 }
 
-/// The active alarms of this node. Invariants: there is at most one per kind, and at most [`STANDING_MAX`] in
+/// The active alarms of this node. Invariants: there is at most one per kind, and at most [`ACTIVE_MAX`] in
 /// total. `since` is when the kind was raised, even if its reason has changed since.
 #[derive(Debug, Default)]
 pub struct Alarms {
-    standing: Mutex<BTreeMap<Cow<'static, str>, Standing>>,
+    active: Mutex<BTreeMap<Cow<'static, str>, ActiveAlarm>>,
 }
 
 impl Alarms {
     /// Raises an alarm. If one of the same kind is already active, updates it and retains its start time.
     pub fn raise(&self, alarm: impl Into<Alarm>) {
         let mut alarm: Alarm = alarm.into();
-        cut(&mut alarm.reason);
-        cut(&mut alarm.text_ru);
-        let mut standing = self.standing.lock();
-        if let Some(before) = standing.get_mut(&alarm.kind) {
+        truncate(&mut alarm.reason);
+        truncate(&mut alarm.text_ru);
+        let mut active = self.active.lock();
+        if let Some(before) = active.get_mut(&alarm.kind) {
             before.alarm = alarm;
             return;
         }
         tracing::warn!(alarm = %alarm.kind, severity = alarm.severity.name(), reason = alarm.reason, "alarm");
-        if standing.len() < STANDING_MAX {
-            standing.insert(alarm.kind.clone(), Standing { alarm, since: SystemTime::now() });
+        if active.len() < ACTIVE_MAX {
+            active.insert(alarm.kind.clone(), ActiveAlarm { alarm, since: SystemTime::now() });
         }
     }
 
     /// Clears the alarm of this kind, if it is active.
     pub fn clear(&self, kind: &str) {
-        if self.standing.lock().remove(kind).is_some() {
+        if self.active.lock().remove(kind).is_some() {
             tracing::info!(alarm = kind, "alarm over");
         }
     }
@@ -102,19 +102,19 @@ impl Alarms {
         }
     }
 
-    pub fn stands(&self, kind: &str) -> bool {
-        self.standing.lock().contains_key(kind)
+    pub fn is_active(&self, kind: &str) -> bool {
+        self.active.lock().contains_key(kind)
     }
 
     /// Returns the active alarms, sorted by kind.
-    pub fn list(&self) -> Vec<Standing> {
-        self.standing.lock().values().cloned().collect()
+    pub fn list(&self) -> Vec<ActiveAlarm> {
+        self.active.lock().values().cloned().collect()
     }
 }
 
-fn cut(text: &mut String) {
-    if let Some((place, _)) = text.char_indices().nth(REASON_CHARS_MAX) {
-        text.truncate(place);
+fn truncate(text: &mut String) {
+    if let Some((offset, _)) = text.char_indices().nth(REASON_CHARS_MAX) {
+        text.truncate(offset);
     }
 }
 
@@ -128,7 +128,7 @@ mod tests {
         alarms.raise((kinds::DISK_FULL, "3 % free"));
         let first = alarms.list();
         alarms.raise((kinds::DISK_FULL, "2 % free"));
-        alarms.raise(Alarm::new("MADE_UP", "x".repeat(2_000)).russian("ы".repeat(2_000)));
+        alarms.raise(Alarm::new("MADE_UP", "x".repeat(2_000)).with_text_ru("ы".repeat(2_000)));
         let now = alarms.list();
         assert_eq!(now.len(), 2);
         assert_eq!((now[0].alarm.reason.as_str(), now[0].since), ("2 % free", first[0].since));
@@ -143,9 +143,9 @@ mod tests {
     #[test]
     fn made_up_kinds_are_bounded() {
         let alarms = Alarms::default();
-        for n in 0..STANDING_MAX * 2 {
+        for n in 0..ACTIVE_MAX * 2 {
             alarms.raise((format!("KIND_{n}"), "x"));
         }
-        assert_eq!(alarms.list().len(), STANDING_MAX);
+        assert_eq!(alarms.list().len(), ACTIVE_MAX);
     }
 }

@@ -28,7 +28,7 @@ impl Kind {
 
 /// The name, type and help text of one metric family.
 #[derive(Debug)]
-pub struct Described {
+pub struct Family {
     pub name: &'static str,
     pub kind: Kind,
     pub help: &'static str,
@@ -57,11 +57,11 @@ pub const RENAMED: &[(&str, Option<(&str, f64)>)] = &[
     ("okno_peers_certificate_ends_seconds", Some(("okno_peers_certificate_expiry_timestamp_seconds", 1.0))),
 ];
 /// The prefix of metrics that are not exported, because the table file counts per level include them.
-const NOT_SHOWN: &str = "okno_storage_rocksdb_l0_files_";
+const HIDDEN_PREFIX: &str = "okno_storage_rocksdb_l0_files_";
 
 macro_rules! described {
     ($($kind:ident $name:literal $help:literal;)*) => {
-        pub const DESCRIBED: &[Described] = &[$(Described { name: $name, kind: Kind::$kind, help: $help }),*];
+        pub const DESCRIBED: &[Family] = &[$(Family { name: $name, kind: Kind::$kind, help: $help }),*];
     };
 }
 
@@ -252,7 +252,7 @@ described! {
 }
 
 /// The metrics that the `prometheus` library's process collector exports.
-pub const OF_THE_PROCESS: &[&str] = &[
+pub const PROCESS_METRICS: &[&str] = &[
     "process_cpu_seconds_total",
     "process_max_fds",
     "process_open_fds",
@@ -262,7 +262,7 @@ pub const OF_THE_PROCESS: &[&str] = &[
     "process_virtual_memory_bytes",
 ];
 
-pub fn find(family: &str) -> Option<&'static Described> {
+pub fn find(family: &str) -> Option<&'static Family> {
     DESCRIBED.iter().find(|row| row.name == family)
 }
 
@@ -279,9 +279,9 @@ pub fn family_of(sample: &str) -> &str {
 /// Converts a source's metric into a sample with its exported name and scale. Returns `None` if the metric is
 /// not exported.
 pub fn sample(prefix: &str, name: &str, value: f64) -> Option<Sample> {
-    let name = name.replace(|letter: char| !letter.is_ascii_alphanumeric(), "_");
+    let name = name.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
     let derived = format!("okno_{prefix}_{name}");
-    if derived.starts_with(NOT_SHOWN) {
+    if derived.starts_with(HIDDEN_PREFIX) {
         return None;
     }
     match RENAMED.iter().find(|(from, _)| *from == derived) {
@@ -297,7 +297,7 @@ pub fn markdown() -> String {
     for row in DESCRIBED {
         let _ = writeln!(text, "| `{}` | {} | {} |", row.name, row.kind.name(), row.help);
     }
-    for name in OF_THE_PROCESS {
+    for name in PROCESS_METRICS {
         let _ = writeln!(
             text,
             "| `{name}` | {} | Standard Prometheus process metric |",
@@ -328,8 +328,8 @@ mod tests {
             }
             assert!(!row.help.is_empty() && !row.help.ends_with('.'), "{}", row.name);
         }
-        for (_, shown) in RENAMED {
-            if let Some((to, _)) = shown {
+        for (_, exported) in RENAMED {
+            if let Some((to, _)) = exported {
                 assert!(find(to).is_some(), "{to}");
             }
         }

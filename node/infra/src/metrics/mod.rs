@@ -19,11 +19,11 @@ const CODES: usize = 17;
 /// A latency histogram and status code counters for each gRPC method. Labels are resolved once, at
 /// registration, so recording a call takes only atomic updates.
 #[derive(Clone)]
-pub struct MethodFigures {
+pub struct MethodMetrics {
     methods: Arc<Vec<(Histogram, [IntCounter; CODES])>>,
 }
 
-impl MethodFigures {
+impl MethodMetrics {
     /// Registers the metrics of `methods`, which are gRPC paths.
     pub fn register<'a>(
         registry: &Registry,
@@ -54,9 +54,9 @@ impl MethodFigures {
         Ok(Self { methods: Arc::new(methods.collect()) })
     }
 
-    /// Counts a call of the method at position `place` in the list given to [`Self::register`].
-    pub fn observe(&self, place: usize, code: u8, elapsed: Duration) {
-        let (seconds, codes) = &self.methods[place];
+    /// Counts a call of the method at position `index` in the list given to [`Self::register`].
+    pub fn observe(&self, index: usize, code: u8, elapsed: Duration) {
+        let (seconds, codes) = &self.methods[index];
         seconds.observe(elapsed.as_secs_f64());
         codes[usize::from(code).min(CODES - 1)].inc();
     }
@@ -151,8 +151,8 @@ mod tests {
     #[test]
     fn calls_and_sources_are_shown() {
         let mut metrics = Metrics::new().expect("registry");
-        let figures =
-            MethodFigures::register(&metrics.registry, ["/okno.v1.CaseService/AddDocument"].into_iter())
+        let calls =
+            MethodMetrics::register(&metrics.registry, ["/okno.v1.CaseService/AddDocument"].into_iter())
                 .expect("registered");
         metrics
             .add("cluster", Box::new(|| vec![("raft_fsyncs_total", 3.0), ("raft_entries_per_fsync", 1.5)]));
@@ -165,9 +165,9 @@ mod tests {
                 2.0,
             )]
         }));
-        let place = 0;
-        figures.observe(place, 0, Duration::from_millis(1));
-        figures.observe(place, 99, Duration::from_millis(1));
+        let index = 0;
+        calls.observe(index, 0, Duration::from_millis(1));
+        calls.observe(index, 99, Duration::from_millis(1));
         let text = metrics.render();
         for expected in [
             "okno_calls_total{code=\"Ok\",method=\"/okno.v1.CaseService/AddDocument\"} 1",

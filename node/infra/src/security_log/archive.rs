@@ -3,10 +3,10 @@
 //! The archiver has its own thread, because the archive may be slow or unavailable and recording must not
 //! wait for it. A file is deleted locally only after its copy is synced to the archive. If no archive is
 //! configured, the oldest files above the size limit are deleted, but only after an alarm has been active for
-//! [`WARNED_FOR`]. The marker file [`WARNED`] preserves the alarm's start time across restarts.
+//! [`GRACE_PERIOD`]. The marker file [`WARNING_MARKER`] preserves the alarm's start time across restarts.
 
-use super::{SecurityLogError, SecuritySection, chain::closed_files};
-use crate::chain;
+use super::{SecurityLogError, SecuritySection, chain::rotated_files};
+use crate::error_chain;
 use parking_lot::Mutex;
 use std::{
     fs::{self, File, OpenOptions},
@@ -21,36 +21,36 @@ use std::{
 };
 
 /// The interval at which the archiver runs without a rotation, for example to retry an unavailable archive.
-const RETRY: Duration = Duration::from_secs(60);
+const RETRY_INTERVAL: Duration = Duration::from_secs(60);
 /// The time that operators have to move rotated files away before any is deleted.
-pub(super) const WARNED_FOR: Duration = Duration::from_secs(14 * 24 * 3_600);
+pub(super) const GRACE_PERIOD: Duration = Duration::from_secs(14 * 24 * 3_600);
 /// The name of a marker file whose modification time is when the size alarm was raised.
-pub(super) const WARNED: &str = "security.warned";
+pub(super) const WARNING_MARKER: &str = "security.warned";
 
 /// The current warning about rotated files, or `None` if there is no problem.
-pub(super) type Concern = Arc<Mutex<Option<String>>>;
+pub(super) type SharedWarning = Arc<Mutex<Option<String>>>;
 
-pub(super) struct Closed {
+pub(super) struct Archiver {
     pub directory: PathBuf,
     /// The directory to which rotated files are moved. If `None`, they stay in place.
     pub archive: Option<PathBuf>,
     /// The maximum total size of the rotated files that stay in place, or `None` for no limit.
     pub bytes_max: Option<u64>,
-    pub concern: Concern,
+    pub warning: SharedWarning,
 }
 
-impl Closed {
-    pub fn new(directory: &Path, node: u64, settings: &SecuritySection, concern: Concern) -> Self {
-        let bytes_max = Some(settings.closed_max.as_u64()).filter(|most| *most > 0);
-        Self { directory: directory.to_owned(), archive: settings.archive_of(node), bytes_max, concern }
+impl Archiver {
+    pub fn new(directory: &Path, node: u64, settings: &SecuritySection, warning: SharedWarning) -> Self {
+        let bytes_max = Some(settings.closed_max.as_u64()).filter(|limit| *limit > 0);
+        Self { directory: directory.to_owned(), archive: settings.archive_of(node), bytes_max, warning }
     }
 
-    /// Calls [`Self::tidy`] after each rotation and every [`RETRY`], until the log's writer exits.
-    pub fn run(self, closed: &Receiver<()>) {
+    /// Calls [`Self::tidy`] after each rotation and every [`RETRY_INTERVAL`], until the log's writer exits.
+    pub fn run(self, rotations: &Receiver<()>) {
         loop {
-            let concern = self.tidy().unwrap_or_else(|error| Some(chain(&error)));
-            *self.concern.lock() = concern;
-            if closed.recv_timeout(RETRY) == Err(RecvTimeoutError::Disconnected) {
+            let warning = self.tidy().unwrap_or_else(|error| Some(error_chain(&error)));
+            *self.warning.lock() = warning;
+            if rotations.recv_timeout(RETRY_INTERVAL) == Err(RecvTimeoutError::Disconnected) {
                 return;
             }
         }
@@ -60,17 +60,17 @@ impl Closed {
     /// once the grace period has passed. Returns a warning if a move fails or the files exceed three quarters
     /// of the limit.
     pub fn tidy(&self) -> Result<Option<String>, SecurityLogError> {
-        let files = closed_files(&self.directory)?;
+        let files = rotated_files(&self.directory)?;
         if let Some(archive) = &self.archive {
             for path in &files {
-                if let Err(error) = take(path, archive) {
+                if let Err(error) = move_to_archive(path, archive) {
                     let (path, archive) = (path.display(), archive.display());
                     return Ok(Some(format!("{path} cannot be taken to {archive}: {error}")));
                 }
             }
             return Ok(None);
         }
-        let Some(most) = self.bytes_max else { return Ok(None) };
+        let Some(limit) = self.bytes_max else { return Ok(None) };
         let io = |path: &Path| {
             let path = path.to_owned();
             move |source| SecurityLogError::Io { path, source }
@@ -79,9 +79,9 @@ impl Closed {
         for path in &files {
             sizes.push(fs::metadata(path).map_err(io(path))?.len());
         }
-        let mut held: u64 = sizes.iter().sum();
-        let warned = self.directory.join(WARNED);
-        if held <= most / 4 * 3 {
+        let mut total: u64 = sizes.iter().sum();
+        let warned = self.directory.join(WARNING_MARKER);
+        if total <= limit / 4 * 3 {
             return match fs::remove_file(&warned) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => Err(io(&warned)(error)),
                 _ => Ok(None),
@@ -91,18 +91,18 @@ impl Closed {
             File::create(&warned).map_err(io(&warned))?;
         }
         let since = fs::metadata(&warned).and_then(|file| file.modified()).map_err(io(&warned))?;
-        let long_ago = since.elapsed().is_ok_and(|stood| stood >= WARNED_FOR);
-        for (path, size) in files.iter().zip(sizes).filter(|_| long_ago) {
-            if held <= most {
+        let grace_over = since.elapsed().is_ok_and(|elapsed| elapsed >= GRACE_PERIOD);
+        for (path, size) in files.iter().zip(sizes).filter(|_| grace_over) {
+            if total <= limit {
                 break;
             }
             fs::remove_file(path).map_err(io(path))?;
-            held -= size;
+            total -= size;
             tracing::warn!(file = %path.display(), "a full file of the security log was removed: security.closed_max");
         }
-        let days = WARNED_FOR.as_secs() / 86_400;
+        let days = GRACE_PERIOD.as_secs() / 86_400;
         Ok(Some(format!(
-            "full files take {held} of {most} bytes; beyond that the oldest are removed once this alarm has stood for {days} days: \
+            "full files take {total} of {limit} bytes; beyond that the oldest are removed once this alarm has stood for {days} days: \
              set security.archive, or take them away"
         )))
     }
@@ -110,25 +110,25 @@ impl Closed {
 
 /// Moves a file into `archive`, which may be on another file system. Creates `archive` but not its parent,
 /// because a missing parent means that the volume is not mounted.
-fn take(path: &Path, archive: &Path) -> io::Result<()> {
+fn move_to_archive(path: &Path, archive: &Path) -> io::Result<()> {
     match fs::create_dir(archive) {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
         _ => {}
     }
     let name = path.file_name().unwrap_or_default();
-    let (there, unfinished) = (archive.join(name), archive.join(format!("{}.part", name.to_string_lossy())));
-    if there.exists() {
+    let (target, partial) = (archive.join(name), archive.join(format!("{}.part", name.to_string_lossy())));
+    if target.exists() {
         // A crash may have happened between the copy and the removal.
-        if fs::read(&there)? != fs::read(path)? {
+        if fs::read(&target)? != fs::read(path)? {
             let detail = "there is another file of this name, perhaps of another cluster";
             return Err(io::Error::new(io::ErrorKind::AlreadyExists, detail));
         }
     } else {
         let mut copy =
-            OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&unfinished)?;
+            OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&partial)?;
         io::copy(&mut File::open(path)?, &mut copy)?;
         copy.sync_all()?;
-        fs::rename(&unfinished, &there)?;
+        fs::rename(&partial, &target)?;
         File::open(archive)?.sync_all()?;
     }
     fs::remove_file(path)

@@ -1,7 +1,7 @@
 //! The hash chain that links the security log's lines across all its files: resuming it at startup, and
 //! verifying it.
 //!
-//! Rotated files may be moved to an archive. The file [`END`] therefore stores the chain's head as of the
+//! Rotated files may be moved to an archive. The file [`END_FILE`] therefore stores the chain's head as of the
 //! last rotation, so that the chain can continue without them. A log written by an older release has no such
 //! file, and its first available line is trusted.
 
@@ -16,7 +16,7 @@ use std::{
 };
 
 /// The name of the file that stores the chain's head at the end of the last rotated file.
-const END: &str = "security.end";
+const END_FILE: &str = "security.end";
 const MISSING: &str = "a line is missing or doubled";
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -51,11 +51,11 @@ pub(super) fn hash(line: &[u8]) -> String {
 
 /// The result of verifying the chain: its head and the ranges that could not be checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Held {
+pub struct VerifiedChain {
     pub head: Head,
     /// Inclusive ranges of sequence numbers that are in none of the checked files. These lines were archived
     /// or lost.
-    pub elsewhere: Vec<(u64, u64)>,
+    pub gaps: Vec<(u64, u64)>,
 }
 
 /// Returns the head from which the log continues after a restart. Verifies only the newest file.
@@ -67,13 +67,13 @@ pub(super) fn resume(directory: &Path) -> Result<Head, SecurityLogError> {
     if !end.as_ref().is_some_and(reaches) {
         // Either the node crashed right after a rotation, or an older release rotated the file without
         // storing the head.
-        let last = closed_files(directory)?.pop().map(|last| follow(&last, None)).transpose()?;
+        let last = rotated_files(directory)?.pop().map(|last| verify_file(&last, None)).transpose()?;
         before = before.into_iter().chain(last).max_by_key(|head| head.sequence);
     }
     match first {
-        Some(_) if before.as_ref().is_some_and(reaches) => follow(&path, before.as_ref()),
+        Some(_) if before.as_ref().is_some_and(reaches) => verify_file(&path, before.as_ref()),
         Some(_) if end.is_some() => Err(broken(&path, 1, MISSING)),
-        Some(_) => follow(&path, None),
+        Some(_) => verify_file(&path, None),
         None => {
             let before = Head { bytes: 0, ..before.unwrap_or_else(Head::start) };
             write_end(directory, &before).map_err(|source| SecurityLogError::Io { path, source })?;
@@ -83,17 +83,17 @@ pub(super) fn resume(directory: &Path) -> Result<Head, SecurityLogError> {
 }
 
 /// Verifies the whole chain across the files in `directory` and, if given, in `archive`.
-pub fn verify(directory: &Path, archive: Option<&Path>) -> Result<Held, SecurityLogError> {
-    let mut files = closed_files(directory)?;
+pub fn verify(directory: &Path, archive: Option<&Path>) -> Result<VerifiedChain, SecurityLogError> {
+    let mut files = rotated_files(directory)?;
     let here: Vec<_> = files.iter().filter_map(|path| path.file_name()).map(ToOwned::to_owned).collect();
-    for archived in archive.map(closed_files).transpose()?.unwrap_or_default() {
+    for archived in archive.map(rotated_files).transpose()?.unwrap_or_default() {
         if !archived.file_name().is_some_and(|name| here.iter().any(|other| other == name)) {
             files.push(archived);
         }
     }
     files.sort_by(|one, other| one.file_name().cmp(&other.file_name()));
     files.push(directory.join(FILE));
-    let (mut head, mut elsewhere) = (Head::start(), Vec::new());
+    let (mut head, mut gaps) = (Head::start(), Vec::new());
     for path in files {
         let Some(first) = first_sequence(&path)? else { continue };
         let follows = first <= head.sequence + 1;
@@ -106,29 +106,29 @@ pub fn verify(directory: &Path, archive: Option<&Path>) -> Result<Held, Security
             return Err(broken(&path, 1, MISSING));
         }
         if !follows {
-            elsewhere.push((head.sequence + 1, first - 1));
+            gaps.push((head.sequence + 1, first - 1));
         }
-        head = follow(&path, follows.then_some(&head))?;
+        head = verify_file(&path, follows.then_some(&head))?;
     }
     // Nothing was written since the last rotation, and the last rotated file is absent.
     if let Some(end) = read_end(directory)?.filter(|end| end.sequence > head.sequence) {
-        elsewhere.push((head.sequence + 1, end.sequence));
+        gaps.push((head.sequence + 1, end.sequence));
         head = end;
     }
-    Ok(Held { head, elsewhere })
+    Ok(VerifiedChain { head, gaps })
 }
 
-/// Atomically stores the chain's head in [`END`], so that the chain can continue without the rotated files.
+/// Atomically stores the chain's head in [`END_FILE`], so that the chain can continue without the rotated files.
 pub(super) fn write_end(directory: &Path, end: &Head) -> std::io::Result<()> {
-    let beside = directory.join(format!("{END}.new"));
-    let mut file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&beside)?;
+    let temporary = directory.join(format!("{END_FILE}.new"));
+    let mut file = OpenOptions::new().create(true).truncate(true).write(true).mode(0o600).open(&temporary)?;
     file.write_all(&serde_json::to_vec(end)?)?;
     file.sync_all()?;
-    std::fs::rename(&beside, directory.join(END))
+    std::fs::rename(&temporary, directory.join(END_FILE))
 }
 
 fn read_end(directory: &Path) -> Result<Option<Head>, SecurityLogError> {
-    let path = directory.join(END);
+    let path = directory.join(END_FILE);
     match std::fs::read(&path) {
         Ok(text) => serde_json::from_slice(&text)
             .map(Some)
@@ -139,7 +139,7 @@ fn read_end(directory: &Path) -> Result<Option<Head>, SecurityLogError> {
 }
 
 /// Lists the rotated files, oldest first. Their names sort in sequence order.
-pub(super) fn closed_files(directory: &Path) -> Result<Vec<PathBuf>, SecurityLogError> {
+pub(super) fn rotated_files(directory: &Path) -> Result<Vec<PathBuf>, SecurityLogError> {
     let io = |source| SecurityLogError::Io { path: directory.to_owned(), source };
     let mut found = Vec::new();
     for entry in std::fs::read_dir(directory).map_err(io)? {
@@ -167,10 +167,10 @@ pub(super) fn first_sequence(path: &Path) -> Result<Option<u64>, SecurityLogErro
     if text.pop() != Some(b'\n') {
         return Ok(None);
     }
-    read(&text).map(|line| Some(line.sequence)).map_err(|detail| broken(path, 1, &detail))
+    parse_line(&text).map(|line| Some(line.sequence)).map_err(|detail| broken(path, 1, &detail))
 }
 
-fn read(text: &[u8]) -> Result<Line, String> {
+fn parse_line(text: &[u8]) -> Result<Line, String> {
     serde_json::from_slice(text).map_err(|error| format!("not a record: {error}"))
 }
 
@@ -180,27 +180,27 @@ fn broken(path: &Path, line: u64, detail: &str) -> SecurityLogError {
 
 /// Verifies the lines of one file and returns the resulting head. If `before` is given, the first line must
 /// continue it. A last line without a newline, torn by a power cut, is ignored.
-fn follow(path: &Path, before: Option<&Head>) -> Result<Head, SecurityLogError> {
+fn verify_file(path: &Path, before: Option<&Head>) -> Result<Head, SecurityLogError> {
     let io = |source| SecurityLogError::Io { path: path.to_owned(), source };
     let mut head = before.map(|before| Head { bytes: 0, ..before.clone() });
     let mut reader = BufReader::new(File::open(path).map_err(io)?);
     let mut text = Vec::new();
-    for place in 1_u64.. {
+    for line_number in 1_u64.. {
         text.clear();
         let length = reader.read_until(b'\n', &mut text).map_err(io)?;
         if length == 0 || text.pop() != Some(b'\n') {
             break;
         }
-        let line = read(&text).map_err(|detail| broken(path, place, &detail))?;
+        let line = parse_line(&text).map_err(|detail| broken(path, line_number, &detail))?;
         let before = head.unwrap_or_else(|| match line.sequence {
             1 => Head::start(),
             later => Head { sequence: later.saturating_sub(1), hash: line.previous.clone(), bytes: 0 },
         });
         if line.sequence != before.sequence + 1 {
-            return Err(broken(path, place, MISSING));
+            return Err(broken(path, line_number, MISSING));
         }
         if line.previous != before.hash {
-            return Err(broken(path, place, "the line before was changed"));
+            return Err(broken(path, line_number, "the line before was changed"));
         }
         head = Some(Head { sequence: line.sequence, hash: hash(&text), bytes: before.bytes + length as u64 });
     }

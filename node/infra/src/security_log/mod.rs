@@ -22,12 +22,12 @@ mod archive;
 mod chain;
 
 use self::{
-    archive::{Closed, Concern},
+    archive::{Archiver, SharedWarning},
     chain::{Line, hash},
 };
-pub use chain::{Head, Held, verify};
+pub use chain::{Head, VerifiedChain, verify};
 
-use okno_settings::{ByteSize, Wrong, at_least, section};
+use okno_settings::{ByteSize, InvalidSetting, at_least, section};
 use serde::{Deserialize, Serialize};
 use std::{
     fs::{File, OpenOptions},
@@ -49,7 +49,7 @@ const QUEUE_MAX: usize = 16_384;
 /// a second.
 const FILE_BYTES_MAX: u64 = 64 * 1024 * 1024;
 /// The delay before a write is retried on a full disk.
-const ROOM_LOOK_EVERY: Duration = Duration::from_millis(500);
+const DISK_FULL_RETRY: Duration = Duration::from_millis(500);
 /// The name of the active log file.
 pub const FILE: &str = "security.log";
 
@@ -68,7 +68,7 @@ section! {
         /// the oldest files are deleted, but only after an alarm has been active for 14 days.
         closed_max: ByteSize = ByteSize::gib(16), at_least(ByteSize::mib(128)).or(ByteSize(0), "unbounded");
     }
-    check = own_archive;
+    check = check_archive;
 }
 
 impl SecuritySection {
@@ -79,11 +79,11 @@ impl SecuritySection {
     }
 }
 
-fn own_archive(security: &SecuritySection) -> Result<(), Wrong> {
+fn check_archive(security: &SecuritySection) -> Result<(), InvalidSetting> {
     if security.archive.as_os_str().is_empty() || security.archive.is_absolute() {
         return Ok(());
     }
-    Err(Wrong::new("archive", "expected an absolute path"))
+    Err(InvalidSetting::new("archive", "expected an absolute path"))
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -131,7 +131,7 @@ struct Shared {
     failed: AtomicBool,
     written: AtomicU64,
     dropped: AtomicU64,
-    concern: Concern,
+    warning: SharedWarning,
 }
 
 /// A handle for recording security events. It is cheap to clone.
@@ -163,7 +163,7 @@ impl SecurityLog {
         file.sync_all().map_err(io)?;
         sync_directory(directory).map_err(io)?;
         let (queue, events) = mpsc::sync_channel(QUEUE_MAX);
-        let (closed, told) = mpsc::sync_channel(1);
+        let (rotated, rotations) = mpsc::sync_channel(1);
         let shared = Arc::new(Shared::default());
         let writer = Writer {
             directory: directory.to_owned(),
@@ -174,23 +174,23 @@ impl SecurityLog {
             events,
             shared: shared.clone(),
             sync_interval: settings.sync_interval,
-            closed,
+            rotated,
         };
         std::thread::Builder::new().name("security-log".into()).spawn(move || writer.run()).map_err(io)?;
-        let keeper = Closed::new(directory, node, settings, Arc::clone(&shared.concern));
+        let archiver = Archiver::new(directory, node, settings, Arc::clone(&shared.warning));
         std::thread::Builder::new()
             .name("security-closed".into())
-            .spawn(move || keeper.run(&told))
+            .spawn(move || archiver.run(&rotations))
             .map_err(io)?;
         Ok(Self { queue, shared })
     }
 
     /// Creates a log without a file, and the receiver that must store its events. An office server uses this,
     /// because its disk may hold no unencrypted data.
-    pub fn kept_elsewhere() -> (Self, Taken) {
+    pub fn with_receiver() -> (Self, EventReceiver) {
         let (queue, events) = mpsc::sync_channel(QUEUE_MAX);
         let shared = Arc::new(Shared::default());
-        (Self { queue, shared: shared.clone() }, Taken { events, shared })
+        (Self { queue, shared: shared.clone() }, EventReceiver { events, shared })
     }
 
     /// Queues an event, which reaches stable storage within the sync interval. Fails if the queue is full or
@@ -210,27 +210,27 @@ impl SecurityLog {
     }
 
     /// Returns the current warning about rotated files, for example that the archive is unreachable.
-    pub fn concern(&self) -> Option<String> {
-        self.shared.concern.lock().clone()
+    pub fn warning(&self) -> Option<String> {
+        self.shared.warning.lock().clone()
     }
 
     /// Returns the number of events written and the number rejected because the queue was full.
-    pub fn figures(&self) -> (u64, u64) {
+    pub fn metrics(&self) -> (u64, u64) {
         (self.shared.written.load(Ordering::Relaxed), self.shared.dropped.load(Ordering::Relaxed))
     }
 }
 
-/// The receiver of the events of a log created by [`SecurityLog::kept_elsewhere`].
-pub struct Taken {
+/// The receiver of the events of a log created by [`SecurityLog::with_receiver`].
+pub struct EventReceiver {
     events: mpsc::Receiver<Event>,
     shared: Arc<Shared>,
 }
 
-impl Taken {
-    /// Waits up to `within` for an event, and returns all queued events, which are none after a timeout.
+impl EventReceiver {
+    /// Waits up to `timeout` for an event, and returns all queued events, which are none after a timeout.
     /// Returns `None` once the log has been dropped.
-    pub fn next(&self, within: Duration) -> Option<Vec<Event>> {
-        match self.events.recv_timeout(within) {
+    pub fn next(&self, timeout: Duration) -> Option<Vec<Event>> {
+        match self.events.recv_timeout(timeout) {
             Ok(first) => Some([first].into_iter().chain(self.events.try_iter().take(QUEUE_MAX)).collect()),
             Err(mpsc::RecvTimeoutError::Timeout) => Some(Vec::new()),
             Err(mpsc::RecvTimeoutError::Disconnected) => None,
@@ -254,7 +254,7 @@ struct Writer {
     shared: Arc<Shared>,
     sync_interval: Duration,
     /// Notifies the archiver that a file was rotated.
-    closed: mpsc::SyncSender<()>,
+    rotated: mpsc::SyncSender<()>,
 }
 
 impl Writer {
@@ -270,7 +270,7 @@ impl Writer {
                 self.line(event, &mut batch);
                 count += 1;
             }
-            if let Err(error) = self.append(&batch).and_then(|()| self.close_full()) {
+            if let Err(error) = self.append(&batch).and_then(|()| self.rotate_if_full()) {
                 tracing::error!(%error, "the security log cannot be written: recorded calls are refused from now on");
                 self.shared.failed.store(true, Ordering::Release);
                 return;
@@ -285,8 +285,8 @@ impl Writer {
     fn append(&mut self, batch: &[u8]) -> std::io::Result<()> {
         while let Err(error) = self.file.write_all(batch) {
             // If all handles are gone, the node is shutting down and must not wait for space.
-            let alone = Arc::strong_count(&self.shared) == 1;
-            if error.kind() != std::io::ErrorKind::StorageFull || alone {
+            let abandoned = Arc::strong_count(&self.shared) == 1;
+            if error.kind() != std::io::ErrorKind::StorageFull || abandoned {
                 return Err(error);
             }
             self.file.set_len(self.head.bytes)?;
@@ -294,7 +294,7 @@ impl Writer {
             if !self.shared.failed.swap(true, Ordering::AcqRel) {
                 tracing::error!("no room for the security log: recorded calls are refused until there is");
             }
-            std::thread::sleep(ROOM_LOOK_EVERY);
+            std::thread::sleep(DISK_FULL_RETRY);
         }
         self.file.sync_data()?;
         self.head.bytes += batch.len() as u64;
@@ -305,7 +305,7 @@ impl Writer {
     }
 
     /// Rotates the active file if it has reached its size limit.
-    fn close_full(&mut self) -> std::io::Result<()> {
+    fn rotate_if_full(&mut self) -> std::io::Result<()> {
         if self.head.bytes < self.file_bytes_max {
             return Ok(());
         }
@@ -318,7 +318,7 @@ impl Writer {
         sync_directory(&self.directory)?;
         // If the archiver is busy, one pending notification covers all rotated files. If it has exited, the
         // files stay in place.
-        let _ = self.closed.try_send(());
+        let _ = self.rotated.try_send(());
         Ok(())
     }
 

@@ -1,6 +1,6 @@
 //! Tests of the security log across restarts, rotation and corruption.
 
-use super::{chain::closed_files, *};
+use super::{chain::rotated_files, *};
 
 fn event(n: u32) -> Event {
     Event {
@@ -27,7 +27,7 @@ fn write(directory: &Path, count: u32, file_bytes_max: u64) {
         wait_until("the event is written", || log.shared.written.load(Ordering::Relaxed) > u64::from(n));
     }
     // Each thread holds a reference to this value until it ends.
-    let held_by_threads = Arc::downgrade(&log.shared.concern);
+    let held_by_threads = Arc::downgrade(&log.shared.warning);
     drop(log);
     wait_until("the log's threads have ended", || held_by_threads.strong_count() == 0);
 }
@@ -42,7 +42,7 @@ fn wait_until(what: &str, condition: impl Fn() -> bool) {
 
 fn whole(directory: &Path) -> u64 {
     let held = verify(directory, None).expect("whole");
-    assert_eq!(held.elsewhere, []);
+    assert_eq!(held.gaps, []);
     held.head.sequence
 }
 
@@ -64,7 +64,7 @@ fn full_files_are_closed_and_the_chain_goes_on() {
     let directory = tempfile::tempdir().expect("directory");
     let directory = directory.path();
     write(directory, 7, 600);
-    let closed = closed_files(directory).expect("listed");
+    let closed = rotated_files(directory).expect("listed");
     assert!(closed.len() >= 2, "{closed:?}");
     assert_eq!(whole(directory), 7);
     // Simulate a crash right after a rotation.
@@ -84,16 +84,16 @@ fn the_chain_goes_on_without_the_files_that_were_taken_away() {
     let mut taken = 0;
     for round in 1..=3_u64 {
         write(directory, 6, 600);
-        let closed = closed_files(directory).expect("listed");
+        let closed = rotated_files(directory).expect("listed");
         for path in &closed[usize::from(round == 2)..] {
             std::fs::rename(path, archive.join(path.file_name().expect("named"))).expect("taken away");
             taken += 1;
         }
         let held = verify(directory, None).expect("what is here is whole");
-        assert_eq!(held.elsewhere.first().map(|(from, _)| *from), Some(1));
+        assert_eq!(held.gaps.first().map(|(from, _)| *from), Some(1));
         assert_eq!(held.head.sequence, 6 * round);
         let all = verify(directory, Some(archive)).expect("the archive has the rest");
-        assert_eq!((all.head.sequence, all.elsewhere), (6 * round, Vec::new()));
+        assert_eq!((all.head.sequence, all.gaps), (6 * round, Vec::new()));
     }
     assert!(taken > 4);
     // Older releases did not write `security.end`.
@@ -108,48 +108,48 @@ fn full_files_go_to_the_archive_and_what_stays_is_bounded() {
         (tempfile::tempdir().expect("directory"), tempfile::tempdir().expect("directory"));
     let (directory, archive) = (directory.path(), archive.path());
     write(directory, 9, 600);
-    let closed = closed_files(directory).expect("listed").len();
-    let keeper = |archive: Option<&Path>, bytes_max| Closed {
+    let closed = rotated_files(directory).expect("listed").len();
+    let archiver = |archive: Option<&Path>, bytes_max| Archiver {
         directory: directory.to_owned(),
         archive: archive.map(Path::to_owned),
         bytes_max,
-        concern: Concern::default(),
+        warning: SharedWarning::default(),
     };
     // An unavailable archive produces a warning and blocks nothing.
-    let away = archive.join("not mounted/node-1");
-    let concern = keeper(Some(&away), None).tidy().expect("tidied").expect("told");
-    assert!(concern.contains("not mounted"), "{concern}");
-    assert_eq!(closed_files(directory).expect("listed").len(), closed);
-    assert_eq!(keeper(Some(archive), None).tidy().expect("tidied"), None);
-    assert_eq!(closed_files(directory).expect("listed"), Vec::<PathBuf>::new());
-    assert_eq!(closed_files(archive).expect("listed").len(), closed);
-    assert_eq!(verify(directory, Some(archive)).expect("whole").elsewhere, []);
+    let unmounted = archive.join("not mounted/node-1");
+    let warning = archiver(Some(&unmounted), None).tidy().expect("tidied").expect("told");
+    assert!(warning.contains("not mounted"), "{warning}");
+    assert_eq!(rotated_files(directory).expect("listed").len(), closed);
+    assert_eq!(archiver(Some(archive), None).tidy().expect("tidied"), None);
+    assert_eq!(rotated_files(directory).expect("listed"), Vec::<PathBuf>::new());
+    assert_eq!(rotated_files(archive).expect("listed").len(), closed);
+    assert_eq!(verify(directory, Some(archive)).expect("whole").gaps, []);
     // Another node's file with the same name is not overwritten.
-    let theirs = &closed_files(archive).expect("listed")[0];
+    let theirs = &rotated_files(archive).expect("listed")[0];
     std::fs::write(directory.join(theirs.file_name().expect("named")), "another node's").expect("written");
-    let concern = keeper(Some(archive), None).tidy().expect("tidied").expect("told");
-    assert!(concern.contains("another file of this name"), "{concern}");
+    let warning = archiver(Some(archive), None).tidy().expect("tidied").expect("told");
+    assert!(warning.contains("another file of this name"), "{warning}");
     std::fs::remove_file(directory.join(theirs.file_name().expect("named"))).expect("removed");
 
     write(directory, 9, 600);
-    let before = closed_files(directory).expect("listed");
+    let before = rotated_files(directory).expect("listed");
     let last = std::fs::metadata(before.last().expect("some")).expect("there").len();
     // Nothing is deleted before the grace period has passed.
-    let bounded = keeper(None, Some(last + 10));
-    let concern = bounded.tidy().expect("tidied").expect("told");
-    assert!(concern.contains("security.archive"), "{concern}");
-    assert_eq!(closed_files(directory).expect("listed"), before);
-    let warned = File::options().write(true).open(directory.join(archive::WARNED)).expect("noted");
-    warned.set_modified(SystemTime::now() - archive::WARNED_FOR).expect("set");
+    let bounded = archiver(None, Some(last + 10));
+    let warning = bounded.tidy().expect("tidied").expect("told");
+    assert!(warning.contains("security.archive"), "{warning}");
+    assert_eq!(rotated_files(directory).expect("listed"), before);
+    let warned = File::options().write(true).open(directory.join(archive::WARNING_MARKER)).expect("noted");
+    warned.set_modified(SystemTime::now() - archive::GRACE_PERIOD).expect("set");
     assert!(bounded.tidy().expect("tidied").is_some());
-    assert_eq!(closed_files(directory).expect("listed"), before[before.len() - 1..], "the newest stays");
+    assert_eq!(rotated_files(directory).expect("listed"), before[before.len() - 1..], "the newest stays");
     // If an archive is configured, nothing is deleted, however long it is unavailable.
     write(directory, 9, 600);
-    let before = closed_files(directory).expect("listed");
-    assert!(keeper(Some(&away), Some(1)).tidy().expect("tidied").is_some());
-    assert_eq!(closed_files(directory).expect("listed"), before);
-    assert_eq!(keeper(None, Some(1 << 30)).tidy().expect("tidied"), None);
-    assert!(!directory.join(archive::WARNED).exists(), "the alarm is over");
+    let before = rotated_files(directory).expect("listed");
+    assert!(archiver(Some(&unmounted), Some(1)).tidy().expect("tidied").is_some());
+    assert_eq!(rotated_files(directory).expect("listed"), before);
+    assert_eq!(archiver(None, Some(1 << 30)).tidy().expect("tidied"), None);
+    assert!(!directory.join(archive::WARNING_MARKER).exists(), "the alarm is over");
 }
 
 #[test]

@@ -88,7 +88,7 @@ impl PeerDialer {
     }
 
     fn config(&self, node: u64) -> Result<ClientConfig, rustls::Error> {
-        let material = self.side.in_force().material.clone();
+        let material = self.side.active().material.clone();
         let verifier = PeerVerifier { side: self.side.clone(), node };
         let mut config = ClientConfig::builder_with_provider(provider())
             .with_protocol_versions(&[&rustls::version::TLS13])?
@@ -122,8 +122,8 @@ impl ServerCertVerifier for PeerVerifier {
         _: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, rustls::Error> {
-        self.side.in_force().material.verify_server(leaf, intermediates, now)?;
-        let caller = Caller::of_certificate(leaf, &self.side.cluster)
+        self.side.active().material.verify_server(leaf, intermediates, now)?;
+        let caller = Caller::from_certificate(leaf, &self.side.cluster)
             .map_err(|error| rustls::Error::General(error.to_string()))?;
         if caller.kind != Kind::Peer || caller.node_id() != Some(self.node) {
             return Err(rustls::Error::General(format!("expected peer {}, found {caller}", self.node)));

@@ -3,10 +3,10 @@
 
 use super::{
     connection::{ConnectionInfo, TlsIo},
-    rejected::noting,
+    rejected::capture_rejected,
     side::Side,
 };
-use crate::{identity::Caller, rate_limit::Seldom};
+use crate::{identity::Caller, rate_limit::LogLimiter};
 use futures::Stream;
 use std::{
     collections::VecDeque,
@@ -31,13 +31,13 @@ use tokio_util::sync::CancellationToken;
 const READY_MAX: usize = 32;
 /// The delay after an accept error, such as running out of file descriptors, so that the loop does not spin.
 const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(50);
-/// The time that a rejected caller has to read the TLS alert. Meanwhile, up to [`PARTING_BYTES`] of its input
+/// The time that a rejected caller has to read the TLS alert. Meanwhile, up to [`LINGER_BYTES`] of its input
 /// are discarded.
-const PARTING: Duration = Duration::from_secs(1);
-const PARTING_BYTES: u64 = 64 * 1024;
+const LINGER_TIMEOUT: Duration = Duration::from_secs(1);
+const LINGER_BYTES: u64 = 64 * 1024;
 
 #[derive(Debug, Clone, Copy)]
-pub struct ListenerBounds {
+pub struct ListenerLimits {
     pub connections_max: usize,
     pub handshakes_max: usize,
     pub handshake_timeout: Duration,
@@ -45,10 +45,10 @@ pub struct ListenerBounds {
 
 /// Counters of a listener's accepted connections, failed handshakes and connections rejected at the limit.
 #[derive(Debug, Default)]
-pub struct ListenerFigures {
+pub struct ListenerMetrics {
     pub accepted: AtomicU64,
     pub handshakes_failed: AtomicU64,
-    pub turned_away: AtomicU64,
+    pub rejected: AtomicU64,
 }
 
 /// Spawns the accept loop, which runs until `stop` is cancelled, and returns the stream of established
@@ -56,15 +56,15 @@ pub struct ListenerFigures {
 pub fn accept(
     listener: TcpListener,
     side: Arc<Side>,
-    bounds: ListenerBounds,
-    figures: Arc<ListenerFigures>,
+    limits: ListenerLimits,
+    metrics: Arc<ListenerMetrics>,
     stop: CancellationToken,
 ) -> impl Stream<Item = io::Result<TlsIo>> {
     let (ready, stream) = mpsc::channel(READY_MAX);
     tokio::spawn(async move {
-        let connections = Arc::new(Semaphore::new(bounds.connections_max));
+        let connections = Arc::new(Semaphore::new(limits.connections_max));
         let mut handshakes = Handshakes::default();
-        let failures = Arc::new(Seldom::default());
+        let failures = Arc::new(LogLimiter::default());
         loop {
             let (tcp, remote) = tokio::select! {
                 () = stop.cancelled() => break,
@@ -77,44 +77,44 @@ pub fn accept(
                     }
                 },
             };
-            figures.accepted.fetch_add(1, Ordering::Relaxed);
-            let (side, figures, ready, connections) =
-                (side.clone(), figures.clone(), ready.clone(), connections.clone());
-            let (handshake, failures) = (handshakes.begin(bounds.handshakes_max), failures.clone());
+            metrics.accepted.fetch_add(1, Ordering::Relaxed);
+            let (side, metrics, ready, connections) =
+                (side.clone(), metrics.clone(), ready.clone(), connections.clone());
+            let (handshake, failures) = (handshakes.begin(limits.handshakes_max), failures.clone());
             tokio::spawn(async move {
-                let judged_by = side.in_force();
-                let shaking = tokio::time::timeout(
-                    bounds.handshake_timeout,
-                    handshake_of(judged_by.server.clone(), tcp),
+                let verified_with = side.active();
+                let attempt = tokio::time::timeout(
+                    limits.handshake_timeout,
+                    accept_tls(verified_with.server.clone(), tcp),
                 );
-                let (shaken, refused) = noting(async {
+                let (outcome, refused) = capture_rejected(async {
                     tokio::select! {
-                        shaken = shaking => Some(shaken),
+                        shaken = attempt => Some(shaken),
                         () = handshake.cancelled() => None,
                     }
                 })
                 .await;
                 drop(handshake);
-                let error = match shaken {
+                let error = match outcome {
                     Some(Ok(Ok(stream))) => {
                         let Some(leaf) = stream.get_ref().1.peer_certificates().and_then(<[_]>::first) else {
                             return;
                         };
-                        let caller = Caller::of_certificate(leaf, &side.cluster);
+                        let caller = Caller::from_certificate(leaf, &side.cluster);
                         if let Ok(caller) = &caller {
-                            side.callers.meet(&caller.principal, leaf, okno_pki::now());
+                            side.callers.record(&caller.principal, leaf, okno_pki::now());
                         }
                         // Take a slot only after the handshake, so that an idle TCP connection cannot occupy
                         // one.
                         let Ok(permit) = connections.try_acquire_owned() else {
-                            figures.turned_away.fetch_add(1, Ordering::Relaxed);
+                            metrics.rejected.fetch_add(1, Ordering::Relaxed);
                             return;
                         };
                         let info = ConnectionInfo { remote, caller };
                         let io = TlsIo::new(stream, info, side.connections.clone(), permit);
                         // From now on, a reload rechecks this connection. A reload during the handshake
                         // missed it and may have revoked the certificate, so the client must reconnect.
-                        if !Arc::ptr_eq(&judged_by, &side.in_force()) {
+                        if !Arc::ptr_eq(&verified_with, &side.active()) {
                             return;
                         }
                         // Sending fails only when the node is stopping.
@@ -125,7 +125,7 @@ pub fn accept(
                     Some(Err(_)) => "timed out".to_owned(),
                     None => "gave way to newer ones".to_owned(),
                 };
-                figures.handshakes_failed.fetch_add(1, Ordering::Relaxed);
+                metrics.handshakes_failed.fetch_add(1, Ordering::Relaxed);
                 // Rate-limit the log, because a rejected client keeps reconnecting until someone fixes it.
                 if let Some(held_back) = failures.due(format!("{} {error}", remote.ip()), Instant::now()) {
                     // The certificate's content is untrusted, so it is logged as a quoted string.
@@ -159,7 +159,7 @@ impl Handshakes {
     }
 }
 
-async fn handshake_of(
+async fn accept_tls(
     config: Arc<rustls::ServerConfig>,
     tcp: TcpStream,
 ) -> io::Result<tokio_rustls::server::TlsStream<TcpStream>> {
@@ -169,7 +169,7 @@ async fn handshake_of(
     match TlsAcceptor::from(config).accept(tcp).into_fallible().await {
         Ok(stream) => Ok(stream),
         Err((error, tcp)) => {
-            part(tcp).await;
+            linger(tcp).await;
             Err(error)
         }
     }
@@ -177,11 +177,11 @@ async fn handshake_of(
 
 /// Closes a rejected connection so that the caller receives the TLS alert. Input is drained first, because
 /// closing a socket with unread bytes resets the connection and discards what was sent.
-async fn part(mut tcp: TcpStream) {
-    let parting = async {
+async fn linger(mut tcp: TcpStream) {
+    let drain = async {
         tcp.shutdown().await?;
-        tokio::io::copy(&mut tcp.take(PARTING_BYTES), &mut tokio::io::sink()).await
+        tokio::io::copy(&mut tcp.take(LINGER_BYTES), &mut tokio::io::sink()).await
     };
     // The outcome does not matter, because the caller is already rejected.
-    let _ = tokio::time::timeout(PARTING, parting).await;
+    let _ = tokio::time::timeout(LINGER_TIMEOUT, drain).await;
 }

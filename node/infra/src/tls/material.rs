@@ -1,9 +1,9 @@
 //! Loads the certificate files of one side (clients or peers), and validates them together before they are
 //! used.
 
-use super::{TlsSection, rejected::Noted};
+use super::{TlsSection, rejected::RecordingVerifier};
 use okno_pki::{
-    ClientVerifier, Purpose, Remark, RevocationList, Role, Trust, Validity, files, pair, provider,
+    ClientVerifier, Diagnostic, Purpose, RevocationList, Role, Trust, Validity, files, pair, provider,
 };
 use rustls::{
     ServerConfig,
@@ -35,7 +35,7 @@ pub enum TlsError {
 impl TlsError {
     /// Returns true if the process ran out of file descriptors, which does not mean that the files are
     /// invalid.
-    pub fn is_for_want_of_descriptors(&self) -> bool {
+    pub fn is_out_of_descriptors(&self) -> bool {
         matches!(self, Self::Read { source, .. } if matches!(source.raw_os_error(), Some(libc::EMFILE | libc::ENFILE)))
     }
 }
@@ -56,7 +56,7 @@ impl Finding {
 
     /// Converts a remark about the file `path` of the setting `key` into a finding. If the remark has its own
     /// path, that one is reported.
-    pub fn of(key: &str, path: &Path, remark: Remark) -> Self {
+    pub fn from_remark(key: &str, path: &Path, remark: Diagnostic) -> Self {
         let path = remark.path.as_deref().unwrap_or(path).display();
         Self { fault: remark.fault, text: format!("{key}: {path} {}", remark.text) }
     }
@@ -163,14 +163,14 @@ impl Material {
 
     /// Returns the problems that others have, or will soon have, with this node's certificate when they dial
     /// it by `hosts`.
-    fn own_remarks(&self, hosts: &[String], now: i64) -> Vec<Remark> {
+    fn own_remarks(&self, hosts: &[String], now: i64) -> Vec<Diagnostic> {
         let role =
             if self.side == "peers" { Role::Peer { trust: &self.trust } } else { Role::Server { hosts } };
-        okno_pki::remarks(&self.own.cert, role, now)
+        okno_pki::diagnostics(&self.own.cert, role, now)
     }
 
     /// Returns the reason why everyone would reject this node's certificate, if there is one.
-    fn unfit(&self, now: i64) -> Option<String> {
+    fn rejection_reason(&self, now: i64) -> Option<String> {
         self.own_remarks(&[], now).into_iter().find(|remark| remark.fault).map(|remark| remark.text)
     }
 
@@ -178,15 +178,22 @@ impl Material {
     /// this node.
     pub fn findings(&self, hosts: &[String], now: i64) -> Vec<Finding> {
         let section = &self.section;
-        let told = |key: &str, path: &Path, remarks: Vec<Remark>| {
+        let to_findings = |key: &str, path: &Path, remarks: Vec<Diagnostic>| {
             let key = format!("{}.tls.{key}", self.side);
-            remarks.into_iter().map(move |remark| Finding::of(&key, path, remark)).collect::<Vec<_>>()
+            remarks
+                .into_iter()
+                .map(move |remark| Finding::from_remark(&key, path, remark))
+                .collect::<Vec<_>>()
         };
-        let mut findings = told("certificate", &section.certificate, self.own_remarks(hosts, now));
-        findings.extend(told("key", &section.key, files::rights(&section.key).into_iter().collect()));
-        for remark in self.trust.remarks(now) {
+        let mut findings = to_findings("certificate", &section.certificate, self.own_remarks(hosts, now));
+        findings.extend(to_findings(
+            "key",
+            &section.key,
+            files::check_permissions(&section.key).into_iter().collect(),
+        ));
+        for remark in self.trust.diagnostics(now) {
             let key = if remark.path.is_some() { "revocation_lists" } else { "ca" };
-            findings.extend(told(key, &section.ca, vec![remark]));
+            findings.extend(to_findings(key, &section.ca, vec![remark]));
         }
         findings
     }
@@ -194,7 +201,7 @@ impl Material {
     /// Checks that these files may replace `old`. An older revocation list is rejected, because it would make
     /// revoked certificates valid again. An unusable certificate may not replace a usable one, because it
     /// would cut the node off from the cluster.
-    pub fn check_follows(&self, old: &Self, now: i64) -> Result<(), TlsError> {
+    pub fn check_replaces(&self, old: &Self, now: i64) -> Result<(), TlsError> {
         if let Some(list) = self.trust.stale_list(&old.trust) {
             return Err(TlsError::File {
                 key: format!("{}.tls.revocation_lists", self.side),
@@ -202,8 +209,8 @@ impl Material {
                 detail: "is an older revocation list than the one in force".into(),
             });
         }
-        match self.unfit(now) {
-            Some(why) if old.unfit(now).is_none() => Err(self.bad_certificate(why)),
+        match self.rejection_reason(now) {
+            Some(why) if old.rejection_reason(now).is_none() => Err(self.bad_certificate(why)),
             _ => Ok(()),
         }
     }
@@ -216,7 +223,7 @@ impl Material {
 
     /// Returns a verifier for the certificates of incoming connections.
     pub fn client_verifier(&self) -> Arc<dyn ClientCertVerifier> {
-        Arc::new(Noted(ClientVerifier::new(self.trust.clone())))
+        Arc::new(RecordingVerifier(ClientVerifier::new(self.trust.clone())))
     }
 
     /// Verifies the certificate of a node that this one dialled. It must come from a trusted authority, be

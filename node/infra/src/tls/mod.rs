@@ -20,10 +20,10 @@ pub mod testing;
 mod tests;
 mod watch;
 
-pub use callers::{Callers, Met};
+pub use callers::{Callers, SeenCertificate};
 pub use connection::{ConnectionInfo, TlsIo};
 pub use connector::PeerDialer;
-pub use listener::{ListenerBounds, ListenerFigures, accept};
+pub use listener::{ListenerLimits, ListenerMetrics, accept};
 pub use material::{Finding, Material, TlsError};
 pub use settings::TlsSection;
 pub use side::{Reload, Side};

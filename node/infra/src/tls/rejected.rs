@@ -17,19 +17,19 @@ tokio::task_local! {
 
 /// Runs a handshake and returns its outcome. If a client certificate was rejected, also returns the identity
 /// and serial number that it claims.
-pub async fn noting<T>(handshake: impl Future<Output = T>) -> (T, Option<String>) {
-    let noted = async {
+pub async fn capture_rejected<T>(handshake: impl Future<Output = T>) -> (T, Option<String>) {
+    let task = async {
         let outcome = handshake.await;
         (outcome, REFUSED.with(RefCell::take))
     };
-    REFUSED.scope(RefCell::default(), noted).await
+    REFUSED.scope(RefCell::default(), task).await
 }
 
-/// A verifier wrapper that records each rejected certificate for [`noting`].
+/// A verifier wrapper that records each rejected certificate for [`capture_rejected`].
 #[derive(Debug)]
-pub struct Noted<V>(pub V);
+pub struct RecordingVerifier<V>(pub V);
 
-impl<V: ClientCertVerifier> ClientCertVerifier for Noted<V> {
+impl<V: ClientCertVerifier> ClientCertVerifier for RecordingVerifier<V> {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
         self.0.root_hint_subjects()
     }
@@ -41,7 +41,7 @@ impl<V: ClientCertVerifier> ClientCertVerifier for Noted<V> {
         now: UnixTime,
     ) -> Result<ClientCertVerified, Error> {
         self.0.verify_client_cert(leaf, chain, now).inspect_err(|_| {
-            let claimed = format!("{} serial {}", identity::claimed(leaf), serial_of(leaf));
+            let claimed = format!("{} serial {}", identity::claimed_identity(leaf), serial_of(leaf));
             // The task-local is unset when open connections are rechecked outside a handshake.
             let _ = REFUSED.try_with(|refused| refused.replace(Some(claimed)));
         })

@@ -1,6 +1,6 @@
 //! The TLS settings of one listener.
 
-use okno_settings::{Wrong, section};
+use okno_settings::{InvalidSetting, section};
 use std::path::PathBuf;
 
 section! {
@@ -19,14 +19,14 @@ section! {
         /// has passed its next-update time.
         revocation_lists: Vec<PathBuf> = Vec::new();
     }
-    check = no_plain_text;
+    check = check_required_files;
 }
 
-fn no_plain_text(tls: &TlsSection) -> Result<(), Wrong> {
+fn check_required_files(tls: &TlsSection) -> Result<(), InvalidSetting> {
     let mut files = [("ca", &tls.ca), ("certificate", &tls.certificate), ("key", &tls.key)].into_iter();
     match files.find(|(_, path)| path.as_os_str().is_empty()) {
         Some((key, _)) => {
-            Err(Wrong::new(key, "required: path of a PEM file; there is no listener without TLS"))
+            Err(InvalidSetting::new(key, "required: path of a PEM file; there is no listener without TLS"))
         }
         None => Ok(()),
     }

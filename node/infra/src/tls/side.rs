@@ -16,7 +16,7 @@ use std::{
 };
 
 /// The active certificates of a side, and the server configuration built from them.
-pub struct InForce {
+pub struct ActiveConfig {
     pub material: Arc<Material>,
     pub server: Arc<ServerConfig>,
 }
@@ -42,7 +42,7 @@ pub struct Side {
     /// The name of the cluster that certificates must belong to.
     pub cluster: Arc<str>,
     section: TlsSection,
-    in_force: ArcSwap<InForce>,
+    active: ArcSwap<ActiveConfig>,
     pub connections: Arc<Connections>,
     /// The certificates that callers have presented on this side.
     pub callers: Arc<Callers>,
@@ -70,28 +70,28 @@ impl Side {
             name,
             cluster: cluster.into(),
             section,
-            in_force: ArcSwap::from_pointee(InForce { material, server }),
+            active: ArcSwap::from_pointee(ActiveConfig { material, server }),
             connections: Arc::new(Connections::default()),
             callers: Arc::default(),
             alarms,
             own_check: OnceLock::new(),
             refused: Mutex::default(),
         };
-        side.watch_expiry(UnixTime::now());
+        side.check_expiry(UnixTime::now());
         Ok(Arc::new(side))
     }
 
     /// Runs `check` on this node's current certificate, and installs it for every later reload.
     pub fn require_own(&self, check: OwnCheck) -> Result<(), TlsError> {
-        let material = &self.in_force.load().material;
+        let material = &self.active.load().material;
         check(material).map_err(|detail| material.bad_certificate(detail))?;
         // Installing a second check is a caller's mistake; the first one stays.
         let _ = self.own_check.set(check);
         Ok(())
     }
 
-    pub fn in_force(&self) -> Arc<InForce> {
-        self.in_force.load_full()
+    pub fn active(&self) -> Arc<ActiveConfig> {
+        self.active.load_full()
     }
 
     /// Returns the paths of the files to watch for changes.
@@ -108,32 +108,32 @@ impl Side {
         let now = UnixTime::now();
         let alarm = if self.name == "clients" { kinds::TLS_CLIENTS_FILES } else { kinds::TLS_PEERS_FILES };
         let loaded = Material::load(self.name, &self.section).and_then(|material| {
-            let old = self.in_force.load();
+            let old = self.active.load();
             if material.digest() == old.material.digest() {
                 return Ok(None);
             }
-            material.check_follows(&old.material, okno_pki::now())?;
+            material.check_replaces(&old.material, okno_pki::now())?;
             if let Some(check) = self.own_check.get() {
                 check(&material).map_err(|detail| material.bad_certificate(detail))?;
             }
             let server = Arc::new(material.server_config());
             let verifier = material.client_verifier();
-            Ok(Some((InForce { material: Arc::new(material), server }, verifier)))
+            Ok(Some((ActiveConfig { material: Arc::new(material), server }, verifier)))
         });
         let outcome = match loaded {
             Ok(None) => {
                 self.alarms.clear(alarm);
                 Reload::Unchanged
             }
-            Ok(Some((in_force, verifier))) => {
-                self.in_force.store(Arc::new(in_force));
+            Ok(Some((active, verifier))) => {
+                self.active.store(Arc::new(active));
                 self.alarms.clear(alarm);
                 let closed = self.connections.recheck(verifier.as_ref(), now);
                 tracing::info!(side = self.name, closed, "certificates taken over");
                 Reload::Replaced { closed }
             }
             Err(error) => {
-                let reason = crate::chain(&error);
+                let reason = crate::error_chain(&error);
                 if self.refused.lock().replace(reason.clone()).as_ref() != Some(&reason) {
                     tracing::warn!(
                         side = self.name,
@@ -141,7 +141,7 @@ impl Side {
                         "new certificate files refused, the old ones stay in force"
                     );
                 }
-                if !error.is_for_want_of_descriptors() {
+                if !error.is_out_of_descriptors() {
                     self.alarms.raise((alarm, reason.clone()));
                 }
                 Reload::Refused { reason }
@@ -150,15 +150,15 @@ impl Side {
         if !matches!(outcome, Reload::Refused { .. }) {
             self.refused.lock().take();
         }
-        self.watch_expiry(now);
+        self.check_expiry(now);
         outcome
     }
 
     /// Raises or clears the alarms about expiring certificates and revocation lists.
-    fn watch_expiry(&self, now: UnixTime) {
+    fn check_expiry(&self, now: UnixTime) {
         const NOTICE_SECONDS: i64 = 14 * 24 * 3600;
         let now = i64::try_from(now.as_secs()).unwrap_or(i64::MAX);
-        let material = self.in_force.load().material.clone();
+        let material = self.active.load().material.clone();
         let (lists, ends, own) = match self.name {
             "clients" => (
                 kinds::TLS_CLIENTS_REVOCATION_LISTS,
@@ -171,18 +171,18 @@ impl Side {
                 kinds::TLS_PEERS_CERTIFICATE,
             ),
         };
-        let in_force = material.trust().lists();
-        let expired = in_force.iter().find(|list| list.is_over(now)).map(|list| {
+        let active = material.trust().lists();
+        let expired = active.iter().find(|list| list.is_expired(now)).map(|list| {
             format!("{} has passed its next update: new connections are refused", list.path.display())
         });
         self.alarms.set(lists, expired);
-        let ending = in_force.iter().find_map(|list| {
+        let ending = active.iter().find_map(|list| {
             let left = list.ends_soon(now)? / 3_600;
             Some(format!("{} ends in {left} h: nobody is let in then", list.path.display()))
         });
         self.alarms.set(ends, ending);
         if self.name == "clients" {
-            self.alarms.set(kinds::TLS_CLIENTS_CALLERS, self.callers.ending(now));
+            self.alarms.set(kinds::TLS_CLIENTS_CALLERS, self.callers.expiring(now));
         }
         let left = material.not_after() - now;
         let near = left < NOTICE_SECONDS;

@@ -2,7 +2,7 @@
 //! closes.
 
 use super::{
-    ListenerBounds, ListenerFigures, PeerDialer, Reload, Side, TlsIo, TlsSection, accept, testing::Authority,
+    ListenerLimits, ListenerMetrics, PeerDialer, Reload, Side, TlsIo, TlsSection, accept, testing::Authority,
 };
 use crate::{alarms::Alarms, identity::IdentityError};
 use futures::{Stream, StreamExt};
@@ -25,22 +25,22 @@ struct Server {
     alarms: Arc<Alarms>,
     address: SocketAddr,
     incoming: Incoming,
-    figures: Arc<ListenerFigures>,
+    metrics: Arc<ListenerMetrics>,
     _stop: tokio_util::sync::DropGuard,
 }
 
-async fn server(section: &TlsSection, bounds: ListenerBounds) -> Server {
+async fn server(section: &TlsSection, limits: ListenerLimits) -> Server {
     let alarms = Arc::new(Alarms::default());
     let side = Side::load("clients", "kuzbass", section.clone(), alarms.clone()).expect("loaded");
     let listener = TcpListener::bind("127.0.0.1:0").await.expect("bound");
     let address = listener.local_addr().expect("an address");
-    let (stop, figures) = (CancellationToken::new(), Arc::new(ListenerFigures::default()));
-    let incoming = Box::pin(accept(listener, side.clone(), bounds, figures.clone(), stop.clone()));
-    Server { side, alarms, address, incoming, figures, _stop: stop.drop_guard() }
+    let (stop, metrics) = (CancellationToken::new(), Arc::new(ListenerMetrics::default()));
+    let incoming = Box::pin(accept(listener, side.clone(), limits, metrics.clone(), stop.clone()));
+    Server { side, alarms, address, incoming, metrics, _stop: stop.drop_guard() }
 }
 
-const BOUNDS: ListenerBounds =
-    ListenerBounds { connections_max: 8, handshakes_max: 2, handshake_timeout: Duration::from_secs(30) };
+const LIMITS: ListenerLimits =
+    ListenerLimits { connections_max: 8, handshakes_max: 2, handshake_timeout: Duration::from_secs(30) };
 
 /// Connects with the client certificate in `section`. In TLS 1.3, a rejection may surface only on the first
 /// read.
@@ -52,7 +52,7 @@ async fn connect(address: SocketAddr, section: &TlsSection) -> std::io::Result<T
         .with_safe_default_protocol_versions()
         .expect("versions")
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Anybody))
+        .with_custom_certificate_verifier(Arc::new(AcceptAny))
         .with_client_auth_cert(material.chain(), material.key())
         .expect("a certificate");
     let tcp = TcpStream::connect(address).await?;
@@ -61,9 +61,9 @@ async fn connect(address: SocketAddr, section: &TlsSection) -> std::io::Result<T
 }
 
 #[derive(Debug)]
-struct Anybody;
+struct AcceptAny;
 
-impl rustls::client::danger::ServerCertVerifier for Anybody {
+impl rustls::client::danger::ServerCertVerifier for AcceptAny {
     fn verify_server_cert(
         &self,
         _: &rustls::pki_types::CertificateDer<'_>,
@@ -123,7 +123,7 @@ async fn only_this_authoritys_certificates_come_in_and_identities_are_read() {
     let directory = tempfile::tempdir().expect("directory");
     let (ours, theirs) =
         (Authority::new(directory.path(), "ours"), Authority::new(directory.path(), "theirs"));
-    let mut server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, BOUNDS).await;
+    let mut server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, LIMITS).await;
 
     let operator = ours.issue("operator", &["okno://kuzbass/operator/petrova"], 2);
     let _stream = connect(server.address, &operator.section).await.expect("let in");
@@ -156,7 +156,7 @@ async fn only_this_authoritys_certificates_come_in_and_identities_are_read() {
 async fn without_a_certificate_or_with_tls12_nobody_comes_in() {
     let directory = tempfile::tempdir().expect("directory");
     let ours = Authority::new(directory.path(), "ours");
-    let server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, BOUNDS).await;
+    let server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, LIMITS).await;
     let provider = okno_pki::provider();
     let try_with = |config: ClientConfig| async move {
         let tcp = TcpStream::connect(server.address).await.expect("tcp");
@@ -170,7 +170,7 @@ async fn without_a_certificate_or_with_tls12_nobody_comes_in() {
         .with_safe_default_protocol_versions()
         .expect("versions")
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Anybody))
+        .with_custom_certificate_verifier(Arc::new(AcceptAny))
         .with_no_client_auth();
     assert!(!try_with(anonymous).await, "no certificate");
     let old = ClientConfig::builder_with_provider(provider)
@@ -187,7 +187,7 @@ async fn a_reload_revokes_open_connections_and_bad_files_change_nothing() {
     let ours = Authority::new(directory.path(), "ours");
     let mut section = ours.issue("server", &["okno://kuzbass/peer/1"], 1).section;
     section.revocation_lists = vec![ours.revoke(&[], HOUR, 24 * HOUR)];
-    let mut server = server(&section, BOUNDS).await;
+    let mut server = server(&section, LIMITS).await;
     let (kept, revoked) = (
         ours.issue("kept", &["okno://kuzbass/operator/kept"], 2),
         ours.issue("revoked", &["okno://kuzbass/operator/revoked"], 3),
@@ -247,7 +247,7 @@ fn a_certificate_that_nobody_accepts_does_not_take_the_place_of_a_good_one() {
     assert!(alarms.list().iter().any(|standing| standing.alarm.kind == "TLS_PEERS_FILES"));
     // At startup there are no older files to fall back on, so the node starts and reports the problem.
     let side = Side::load("peers", "kuzbass", section.clone(), Arc::default()).expect("loaded");
-    let found = side.in_force().material.findings(&[], okno_pki::now());
+    let found = side.active().material.findings(&[], okno_pki::now());
     assert!(
         found.iter().any(|one| one.fault && one.text.starts_with("peers.tls.certificate: ")),
         "{found:?}"
@@ -262,7 +262,7 @@ async fn an_expired_list_lets_nobody_in_and_raises_an_alarm() {
     let ours = Authority::new(directory.path(), "ours");
     let mut section = ours.issue("server", &["okno://kuzbass/peer/1"], 1).section;
     section.revocation_lists = vec![ours.revoke(&[], 2 * HOUR, HOUR)];
-    let server = server(&section, BOUNDS).await;
+    let server = server(&section, LIMITS).await;
     assert!(
         server.alarms.list().iter().any(|standing| standing.alarm.kind == "TLS_CLIENTS_REVOCATION_LISTS")
     );
@@ -280,7 +280,7 @@ fn a_list_of_whose_time_little_is_left_raises_a_warning() {
         section.revocation_lists = vec![ours.revoke(&[], age, valid)];
         let alarms = Arc::new(Alarms::default());
         Side::load("peers", "kuzbass", section.clone(), alarms.clone()).expect("loaded");
-        alarms.list().iter().any(|standing| standing.alarm.kind == "TLS_PEERS_REVOCATION_ENDS")
+        alarms.list().iter().any(|active| active.alarm.kind == "TLS_PEERS_REVOCATION_ENDS")
     };
     assert!(!warned(2 * HOUR, 4 * HOUR), "half of its time is left");
     assert!(warned(Duration::from_secs(3_700 * 3), 4 * HOUR), "less than a quarter is");
@@ -293,15 +293,15 @@ fn a_list_of_whose_time_little_is_left_raises_a_warning() {
 async fn silent_clients_and_too_many_connections_are_turned_away() {
     let directory = tempfile::tempdir().expect("directory");
     let ours = Authority::new(directory.path(), "ours");
-    let bounds = ListenerBounds { connections_max: 2, ..BOUNDS };
-    let mut server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, bounds).await;
+    let limits = ListenerLimits { connections_max: 2, ..LIMITS };
+    let mut server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, limits).await;
     let operator = ours.issue("operator", &["okno://kuzbass/operator/one"], 2);
     // Two idle connections occupy both handshake slots until a newer connection arrives.
     let silent =
         (TcpStream::connect(server.address).await.expect("tcp"), TcpStream::connect(server.address).await);
     let _stream = connect(server.address, &operator.section).await.expect("let in");
     let first = accepted(&mut server).await;
-    assert!(server.figures.handshakes_failed.load(std::sync::atomic::Ordering::Relaxed) >= 1);
+    assert!(server.metrics.handshakes_failed.load(std::sync::atomic::Ordering::Relaxed) >= 1);
     drop(silent);
     let _other = connect(server.address, &operator.section).await.expect("let in");
     let second = accepted(&mut server).await;
@@ -315,12 +315,12 @@ async fn connections_that_say_nothing_keep_nobody_out() {
     let directory = tempfile::tempdir().expect("directory");
     let ours = Authority::new(directory.path(), "ours");
     // No handshake times out during this test.
-    let bounds =
-        ListenerBounds { connections_max: 2, handshake_timeout: Duration::from_secs(3_600), ..BOUNDS };
-    let mut server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, bounds).await;
+    let limits =
+        ListenerLimits { connections_max: 2, handshake_timeout: Duration::from_secs(3_600), ..LIMITS };
+    let mut server = server(&ours.issue("server", &["okno://kuzbass/peer/1"], 1).section, limits).await;
     let operator = ours.issue("operator", &["okno://kuzbass/operator/one"], 2);
     let mut silent = Vec::new();
-    for _ in 0..bounds.handshakes_max * 2 {
+    for _ in 0..limits.handshakes_max * 2 {
         silent.push(TcpStream::connect(server.address).await.expect("tcp"));
     }
     let _stream = connect(server.address, &operator.section).await.expect("an honest client comes in");
@@ -335,7 +335,7 @@ async fn peers_are_dialled_by_identity() {
         peers.issue("one", &["okno://kuzbass/peer/1"], 1),
         peers.issue("two", &["okno://kuzbass/peer/2"], 2),
     );
-    let mut server = server(&two.section, BOUNDS).await;
+    let mut server = server(&two.section, LIMITS).await;
     let address = server.address.to_string();
     let dialer = |section: &TlsSection| {
         let side = Side::load("peers", "kuzbass", section.clone(), Arc::default()).expect("loaded");

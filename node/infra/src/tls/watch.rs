@@ -9,16 +9,16 @@ use tokio_util::sync::CancellationToken;
 
 /// The delay between a file event and the reload, because a certificate and its key are rarely replaced at
 /// the same moment.
-const QUIET: Duration = Duration::from_millis(200);
-const LOOK_EVERY: Duration = Duration::from_secs(20);
+const DEBOUNCE: Duration = Duration::from_millis(200);
+const POLL_INTERVAL: Duration = Duration::from_secs(20);
 
-/// Reloads `sides` when their files change, when `now` is notified, and every 20 s, until `stop`.
-pub async fn watch(sides: Vec<Arc<Side>>, now: Arc<Notify>, stop: CancellationToken) {
+/// Reloads `sides` when their files change, when `trigger` is notified, and every 20 s, until `stop`.
+pub async fn watch(sides: Vec<Arc<Side>>, trigger: Arc<Notify>, stop: CancellationToken) {
     // A channel of capacity one merges any number of events into one reload.
-    let (told, mut events) = mpsc::channel::<()>(1);
+    let (sender, mut events) = mpsc::channel::<()>(1);
     let mut watcher = notify::recommended_watcher(move |event: notify::Result<notify::Event>| {
         if event.is_ok_and(|event| !event.kind.is_access()) {
-            let _ = told.try_send(());
+            let _ = sender.try_send(());
         }
     })
     .inspect_err(|error| tracing::warn!(%error, "no file events: certificates are looked at every 20 s"))
@@ -34,15 +34,15 @@ pub async fn watch(sides: Vec<Arc<Side>>, now: Arc<Notify>, stop: CancellationTo
         }
     }
     let events_possible = watcher.is_some();
-    let mut look = tokio::time::interval(LOOK_EVERY);
+    let mut poll = tokio::time::interval(POLL_INTERVAL);
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            _ = look.tick() => {}
-            () = now.notified() => {}
+            _ = poll.tick() => {}
+            () = trigger.notified() => {}
             event = events.recv(), if events_possible => {
                 if event.is_none() { return }
-                tokio::time::sleep(QUIET).await;
+                tokio::time::sleep(DEBOUNCE).await;
                 while events.try_recv().is_ok() {}
             }
         }

@@ -8,13 +8,13 @@ pub mod page;
 
 use crate::{
     exchange::Exchange,
-    report::{Report, State},
+    report::{ServerStatus, State},
 };
 use anyhow::{Context as _, Result};
-use okno_api::offline::handle::Shared;
-use okno_domain::office_sync::{Pass, Verdict};
-use okno_runtime::office::{Ask, Office, Route, Said};
-use okno_sealed::{Keys, Machine, STORE_NAME, SealedEngine, SealedError, Secret};
+use okno_api::offline::handle::OfficeHandle;
+use okno_domain::office_sync::{Pass, PassStatus};
+use okno_runtime::office::{Office, Route, SyncRequest, SyncResponse};
+use okno_sealed::{Keys, STORE_NAME, SealedEngine, SealedError, Secret, ServerIdentity};
 use parking_lot::Mutex;
 use std::{
     collections::VecDeque,
@@ -25,36 +25,36 @@ use std::{
 use tokio::sync::{mpsc, oneshot, watch};
 
 /// The delay before retrying a request for the secret. The next constant applies after a refusal.
-const AGAIN_AFTER: Duration = Duration::from_millis(250);
-const REFUSED_FOR: Duration = Duration::from_secs(3);
-/// The maximum number of attempts per entry point within [`TRIES_FOR`]. Codes are too long to guess, so this
+const RETRY_DELAY: Duration = Duration::from_millis(250);
+const REFUSED_DELAY: Duration = Duration::from_secs(3);
+/// The maximum number of attempts per entry point within [`ATTEMPTS_WINDOW`]. Codes are too long to guess, so this
 /// only limits log noise and load.
-const TRIES_MAX: usize = 5;
-const TRIES_FOR: Duration = Duration::from_secs(60);
+const ATTEMPTS_MAX: usize = 5;
+const ATTEMPTS_WINDOW: Duration = Duration::from_secs(60);
 
 /// The reason why a recovery code did not unlock the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Shut {
+pub enum UnlockError {
     Mistyped,
     Wrong,
-    TooOften,
+    RateLimited,
     Fenced,
-    TooLong,
+    OfflineTooLong,
     /// The store could not be opened, and the program is exiting.
     Failed,
 }
 
-impl Shut {
+impl UnlockError {
     pub fn english(self) -> String {
         match self {
             Self::Mistyped => SealedError::CodeMistyped.to_string(),
             Self::Wrong => SealedError::CodeWrong.to_string(),
-            Self::TooOften => "too many wrong codes: try again in a minute".into(),
+            Self::RateLimited => "too many wrong codes: try again in a minute".into(),
             Self::Fenced => "this machine is fenced: the cluster has given it up, and no code opens it".into(),
             Self::Failed => {
                 "the disk could not be opened, and the program ends: see `journalctl -u okno-office`, and keep the disk".into()
             }
-            Self::TooLong => {
+            Self::OfflineTooLong => {
                 "this machine has been alone for ten days: what it holds is safe, and it opens when the line is back".into()
             }
         }
@@ -62,99 +62,99 @@ impl Shut {
 }
 
 /// An unlock request: the code as typed, and the channel for the result.
-pub type Knock = (String, oneshot::Sender<Result<(), Shut>>);
+pub type UnlockRequest = (String, oneshot::Sender<Result<(), UnlockError>>);
 
 /// An entry point for recovery codes. Each has its own rate limit, so that users of the web page cannot lock
 /// out the `unlock` command.
-pub struct Door {
-    knocks: mpsc::Sender<Knock>,
-    report: watch::Receiver<Report>,
+pub struct Unlocker {
+    requests: mpsc::Sender<UnlockRequest>,
+    report: watch::Receiver<ServerStatus>,
     tries: Mutex<VecDeque<Instant>>,
 }
 
-impl Door {
-    pub fn new(knocks: mpsc::Sender<Knock>, report: watch::Receiver<Report>) -> Self {
-        Self { knocks, report, tries: Mutex::default() }
+impl Unlocker {
+    pub fn new(requests: mpsc::Sender<UnlockRequest>, report: watch::Receiver<ServerStatus>) -> Self {
+        Self { requests, report, tries: Mutex::default() }
     }
 
     /// Submits a recovery code. Returns `Ok` if the store is unlocked, whether by this code or earlier.
-    pub async fn knock(&self, typed: String) -> Result<(), Shut> {
-        if !self.knocks.is_closed() && !self.may_try(Instant::now()) {
-            return Err(Shut::TooOften);
+    pub async fn unlock(&self, entered: String) -> Result<(), UnlockError> {
+        if !self.requests.is_closed() && !self.may_try(Instant::now()) {
+            return Err(UnlockError::RateLimited);
         }
-        let (outcome, told) = oneshot::channel();
+        let (outcome, reply) = oneshot::channel();
         // The receiver is gone once the store is unlocked.
-        let _ = self.knocks.send((typed, outcome)).await;
-        if let Ok(Err(shut)) = told.await {
-            return Err(shut);
+        let _ = self.requests.send((entered, outcome)).await;
+        if let Ok(Err(reason)) = reply.await {
+            return Err(reason);
         }
         // A failing program sends no reply either, so only the status proves that the store is unlocked.
-        self.report.clone().wait_for(|report| report.open).await.map(drop).map_err(|_| Shut::Failed)
+        self.report.clone().wait_for(|report| report.open).await.map(drop).map_err(|_| UnlockError::Failed)
     }
 
     fn may_try(&self, now: Instant) -> bool {
         let mut tries = self.tries.lock();
-        tries.retain(|tried| now.duration_since(*tried) < TRIES_FOR);
-        let may = tries.len() < TRIES_MAX;
+        tries.retain(|tried| now.duration_since(*tried) < ATTEMPTS_WINDOW);
+        let may = tries.len() < ATTEMPTS_MAX;
         tries.extend(may.then_some(now));
         may
     }
 }
 
 /// An office whose store has been unlocked, with its keys.
-pub struct Opened {
+pub struct Unlocked {
     pub office: Office,
     pub keys: Keys,
     /// True if the cluster provided the secret, and false if a recovery code did.
     pub by_cluster: bool,
 }
 
-pub fn pass_of(machine: &Machine) -> Pass {
+pub fn pass_of(server: &ServerIdentity) -> Pass {
     Pass {
-        generation: machine.generation(),
-        machine: machine.id(),
-        starts: machine.starts(),
-        start: machine.start(),
+        generation: server.generation(),
+        machine: server.id(),
+        starts: server.starts(),
+        start: server.start(),
     }
 }
 
 /// Waits for the secret from the cluster or for a valid recovery code, and opens the store. Any error is
 /// fatal.
 pub async fn open(
-    machine: &mut Machine,
+    server: &mut ServerIdentity,
     directory: &Path,
     exchange: &mut Exchange,
-    mut knocks: mpsc::Receiver<Knock>,
-    report: &watch::Sender<Report>,
-) -> Result<Opened> {
-    let asking = secret(exchange, pass_of(machine), report);
-    tokio::pin!(asking);
+    mut requests: mpsc::Receiver<UnlockRequest>,
+    report: &watch::Sender<ServerStatus>,
+) -> Result<Unlocked> {
+    let fetching = secret(exchange, pass_of(server), report);
+    tokio::pin!(fetching);
     loop {
-        let (typed, outcome) = tokio::select! {
-            (verdict, secret) = &mut asking => {
-                if verdict == Verdict::InCharge {
-                    machine.confirm_start()?;
+        let (entered, outcome) = tokio::select! {
+            (verdict, secret) = &mut fetching => {
+                if verdict == PassStatus::InCharge {
+                    server.confirm_start()?;
                 }
                 tracing::info!("the cluster has given the key");
-                return unseal(machine, &secret?, directory, true).await;
+                return unseal(server, &secret?, directory, true).await;
             }
-            Some(knock) = knocks.recv() => knock,
+            Some(knock) = requests.recv() => knock,
         };
         let fenced = report.borrow().state == State::Fenced;
-        let shut = match machine.open_with(&typed) {
-            Ok(_) if fenced => Shut::Fenced,
+        let shut = match server.open_with(&entered) {
+            Ok(_) if fenced => UnlockError::Fenced,
             Ok(secret) => {
-                let opened = unseal(machine, &secret, directory, false).await?;
-                if opened.office.route(Shared::now()) != Route::TooLong {
+                let opened = unseal(server, &secret, directory, false).await?;
+                if opened.office.route(OfficeHandle::now()) != Route::OfflineTooLong {
                     tracing::warn!("the recovery code has opened the disk");
                     let _ = outcome.send(Ok(()));
                     return Ok(opened);
                 }
                 report.send_modify(|report| report.state = State::TooLong);
-                Shut::TooLong
+                UnlockError::OfflineTooLong
             }
-            Err(SealedError::CodeMistyped) => Shut::Mistyped,
-            Err(SealedError::CodeWrong) => Shut::Wrong,
+            Err(SealedError::CodeMistyped) => UnlockError::Mistyped,
+            Err(SealedError::CodeWrong) => UnlockError::Wrong,
             Err(error) => return Err(error.into()),
         };
         tracing::warn!(why = ?shut, "a recovery code did not open the disk");
@@ -168,22 +168,22 @@ pub async fn open(
 async fn secret(
     exchange: &mut Exchange,
     pass: Pass,
-    report: &watch::Sender<Report>,
-) -> (Verdict, Result<Secret, SealedError>) {
+    report: &watch::Sender<ServerStatus>,
+) -> (PassStatus, Result<Secret, SealedError>) {
     loop {
         let (verdict, trouble, pause) =
-            match exchange.plain(Ask::Attach { pass: pass.clone(), written: None }).await {
-                Ok(Said { standing, secret: Some(secret), .. }) => {
+            match exchange.send(SyncRequest::Attach { pass: pass.clone(), written: None }).await {
+                Ok(SyncResponse { standing, secret: Some(secret), .. }) => {
                     return (standing.verdict, Secret::from_bytes(&secret.0));
                 }
-                Ok(said) if said.standing.verdict == Verdict::Fenced => {
-                    (Some(Verdict::Fenced), String::new(), REFUSED_FOR)
+                Ok(response) if response.standing.verdict == PassStatus::Fenced => {
+                    (Some(PassStatus::Fenced), String::new(), REFUSED_DELAY)
                 }
-                Ok(said) => (Some(said.standing.verdict), String::new(), AGAIN_AFTER),
-                Err(none) => (None, none.why, if none.refused { REFUSED_FOR } else { AGAIN_AFTER }),
+                Ok(response) => (Some(response.standing.verdict), String::new(), RETRY_DELAY),
+                Err(error) => (None, error.why, if error.refused { REFUSED_DELAY } else { RETRY_DELAY }),
             };
         report.send_modify(|report| {
-            if verdict == Some(Verdict::Fenced) && report.state != State::Fenced {
+            if verdict == Some(PassStatus::Fenced) && report.state != State::Fenced {
                 tracing::error!("this machine is fenced: it stays locked unless an administrator admits it");
                 report.state = State::Fenced;
             } else if verdict.is_none() && report.trouble.is_empty() {
@@ -198,14 +198,19 @@ async fn secret(
     }
 }
 
-async fn unseal(machine: &Machine, secret: &Secret, directory: &Path, by_cluster: bool) -> Result<Opened> {
-    let (keys, pass, code) = (Keys::of(machine, secret), pass_of(machine), machine.office().to_owned());
+async fn unseal(
+    server: &ServerIdentity,
+    secret: &Secret,
+    directory: &Path,
+    by_cluster: bool,
+) -> Result<Unlocked> {
+    let (keys, pass, code) = (Keys::of(server, secret), pass_of(server), server.office().to_owned());
     let path = directory.join(STORE_NAME);
     let opening = move || {
         let engine = Arc::new(SealedEngine::open(&path, keys.store())?);
         let office =
-            Office::open(engine, &code, pass, Shared::now()).context("opening the office's store")?;
-        Ok(Opened { office, keys, by_cluster })
+            Office::open(engine, &code, pass, OfficeHandle::now()).context("opening the office's store")?;
+        Ok(Unlocked { office, keys, by_cluster })
     };
     tokio::task::spawn_blocking(opening).await?
 }
@@ -216,18 +221,21 @@ mod tests {
 
     #[tokio::test]
     async fn a_knock_without_an_answer_is_good_only_if_the_disk_is_open() {
-        for (open, outcome) in [(true, Ok(())), (false, Err(Shut::Failed))] {
-            let door = Door::new(mpsc::channel(1).0, watch::channel(Report { open, ..Report::default() }).1);
-            assert_eq!(door.knock("code".into()).await, outcome);
+        for (open, outcome) in [(true, Ok(())), (false, Err(UnlockError::Failed))] {
+            let unlocker = Unlocker::new(
+                mpsc::channel(1).0,
+                watch::channel(ServerStatus { open, ..ServerStatus::default() }).1,
+            );
+            assert_eq!(unlocker.unlock("code".into()).await, outcome);
         }
     }
 
     #[test]
     fn a_door_takes_five_tries_a_minute() {
-        let (door, now) =
-            (Door::new(mpsc::channel(1).0, watch::channel(Report::default()).1), Instant::now());
-        assert_eq!((0..8).filter(|_| door.may_try(now)).count(), TRIES_MAX);
-        assert!(!door.may_try(now + TRIES_FOR / 2));
-        assert!(door.may_try(now + TRIES_FOR));
+        let (unlocker, now) =
+            (Unlocker::new(mpsc::channel(1).0, watch::channel(ServerStatus::default()).1), Instant::now());
+        assert_eq!((0..8).filter(|_| unlocker.may_try(now)).count(), ATTEMPTS_MAX);
+        assert!(!unlocker.may_try(now + ATTEMPTS_WINDOW / 2));
+        assert!(unlocker.may_try(now + ATTEMPTS_WINDOW));
     }
 }

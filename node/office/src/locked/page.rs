@@ -3,10 +3,10 @@
 //! Every path shows the notice, which reloads until the real page is available, because hall boards are
 //! unattended. The form has its own path and does not reload, so that typed input is not lost.
 
-use super::{Door, Shut};
+use super::{UnlockError, Unlocker};
 use crate::{
-    ops::TYPED_BYTES_MAX,
-    report::{Report, State as OfficeState},
+    ops::BODY_BYTES_MAX,
+    report::{ServerStatus, State as OfficeState},
 };
 use axum::{
     Form, Router,
@@ -28,21 +28,21 @@ const STYLE: &str = "body{font:20px/1.5 system-ui,sans-serif;margin:0;background
     [role=alert]{color:#a3120a;font-weight:600}small{display:block;margin:1.5rem 0 1rem;color:#4a5360}";
 
 struct Locked {
-    door: Door,
-    report: watch::Receiver<Report>,
+    unlocker: Unlocker,
+    report: watch::Receiver<ServerStatus>,
 }
 
 #[derive(Deserialize)]
-struct Typed {
+struct UnlockForm {
     code: String,
 }
 
-pub fn router(door: Door, report: watch::Receiver<Report>) -> Router {
+pub fn router(unlocker: Unlocker, report: watch::Receiver<ServerStatus>) -> Router {
     Router::new()
         .route(FORM, get(async || form(StatusCode::OK, None)).post(unlock))
         .fallback(notice)
-        .layer(DefaultBodyLimit::max(TYPED_BYTES_MAX))
-        .with_state(Arc::new(Locked { door, report }))
+        .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
+        .with_state(Arc::new(Locked { unlocker, report }))
 }
 
 async fn notice(State(locked): State<Arc<Locked>>) -> Response {
@@ -51,13 +51,13 @@ async fn notice(State(locked): State<Arc<Locked>>) -> Response {
         @match state {
             OfficeState::Fenced => {
                 h1 { "Этот офисный сервер больше не обслуживает офис" }
-                p { (russian(Shut::Fenced)) }
-                small lang="en" { (Shut::Fenced.english()) }
+                p { (russian(UnlockError::Fenced)) }
+                small lang="en" { (UnlockError::Fenced.english()) }
             }
             OfficeState::TooLong => {
                 h1 { "Офис слишком долго работал без связи" }
-                p { (russian(Shut::TooLong)) }
-                small lang="en" { (Shut::TooLong.english()) }
+                p { (russian(UnlockError::OfflineTooLong)) }
+                small lang="en" { (UnlockError::OfflineTooLong.english()) }
             }
             _ => {
                 h1 { "Офисный сервер заперт" }
@@ -71,18 +71,18 @@ async fn notice(State(locked): State<Arc<Locked>>) -> Response {
     ([(header::REFRESH, "3")], page(StatusCode::SERVICE_UNAVAILABLE, &body)).into_response()
 }
 
-async fn unlock(State(locked): State<Arc<Locked>>, Form(typed): Form<Typed>) -> Response {
-    match locked.door.knock(typed.code).await {
+async fn unlock(State(locked): State<Arc<Locked>>, Form(input): Form<UnlockForm>) -> Response {
+    match locked.unlocker.unlock(input.code).await {
         Ok(()) => Redirect::to("/").into_response(),
-        Err(Shut::TooOften) => form(StatusCode::TOO_MANY_REQUESTS, Some(Shut::TooOften)),
-        Err(shut) => form(StatusCode::FORBIDDEN, Some(shut)),
+        Err(UnlockError::RateLimited) => form(StatusCode::TOO_MANY_REQUESTS, Some(UnlockError::RateLimited)),
+        Err(error) => form(StatusCode::FORBIDDEN, Some(error)),
     }
 }
 
-fn form(status: StatusCode, shut: Option<Shut>) -> Response {
+fn form(status: StatusCode, error: Option<UnlockError>) -> Response {
     let body = html! {
         h1 { "Код восстановления" }
-        @if let Some(shut) = shut { p role="alert" { (russian(shut)) } }
+        @if let Some(error) = error { p role="alert" { (russian(error)) } }
         form method="post" action=(FORM) {
             label for="code" { "Шесть групп по пять знаков, как на бумаге" }
             input #code name="code" required autofocus autocomplete="off" spellcheck="false" maxlength="100";
@@ -93,18 +93,18 @@ fn form(status: StatusCode, shut: Option<Shut>) -> Response {
     page(status, &body)
 }
 
-const fn russian(shut: Shut) -> &'static str {
-    match shut {
-        Shut::Mistyped => "В коде опечатка. Сверьте его с бумагой и введите ещё раз.",
-        Shut::Wrong => "Код набран верно, но он не от этого офисного сервера или был заменён.",
-        Shut::Failed => {
+const fn russian(error: UnlockError) -> &'static str {
+    match error {
+        UnlockError::Mistyped => "В коде опечатка. Сверьте его с бумагой и введите ещё раз.",
+        UnlockError::Wrong => "Код набран верно, но он не от этого офисного сервера или был заменён.",
+        UnlockError::Failed => {
             "Офисный сервер не смог открыть свой диск. Позвоните администратору; диск не стирайте."
         }
-        Shut::TooOften => "Слишком много попыток. Подождите минуту.",
-        Shut::Fenced => {
+        UnlockError::RateLimited => "Слишком много попыток. Подождите минуту.",
+        UnlockError::Fenced => {
             "Центр отключил этот офисный сервер, или его место занял другой. Работайте на страницах центра и сообщите администратору."
         }
-        Shut::TooLong => {
+        UnlockError::OfflineTooLong => {
             "Связи не было десять дней. Всё принятое сохранено; работа продолжится, когда вернётся связь."
         }
     }

@@ -2,7 +2,7 @@
 
 /// The methods that read one file. If the cluster does not have the file yet, they are served locally even
 /// while the link is up.
-const OF_A_FILE: [&str; 4] = [
+const FILE_READS: [&str; 4] = [
     "/okno.v1.FileService/GetFile",
     "/okno.v1.FileService/GetFileContent",
     "/okno.v1.FormService/GetSheet",
@@ -11,7 +11,7 @@ const OF_A_FILE: [&str; 4] = [
 
 /// The methods that read the catalogue or directory. A complete replica serves them even while the link is
 /// up, because they make up most of a page's bytes (R-R9).
-const OF_THE_WORLD: [&str; 5] = [
+const WORLD_READS: [&str; 5] = [
     "/okno.v1.CatalogueService/GetService",
     "/okno.v1.CatalogueService/ListServices",
     "/okno.v1.DirectoryService/GetOffice",
@@ -21,12 +21,12 @@ const OF_THE_WORLD: [&str; 5] = [
 
 /// Returns true if the method reads the catalogue or directory. The replica has both in full and lags by at
 /// most a round trip. It already includes changes made through this office.
-pub fn reads_the_world(path: &str) -> bool {
-    OF_THE_WORLD.contains(&path)
+pub fn is_world_read(path: &str) -> bool {
+    WORLD_READS.contains(&path)
 }
 
-pub(super) fn reads_a_file(path: &str) -> bool {
-    OF_A_FILE.contains(&path)
+pub(super) fn is_file_read(path: &str) -> bool {
+    FILE_READS.contains(&path)
 }
 
 #[cfg(test)]
@@ -35,7 +35,7 @@ mod tests {
 
     #[test]
     fn the_methods_exist() {
-        for path in OF_A_FILE.iter().chain(&OF_THE_WORLD) {
+        for path in FILE_READS.iter().chain(&WORLD_READS) {
             assert!(okno_api::access::find(path).is_some(), "{path}");
         }
     }

@@ -12,6 +12,6 @@ mod security_log;
 mod serve;
 mod upload;
 
-pub use methods::reads_the_world;
-pub use routing::Passage;
-pub use serve::{Parts, Services, not_here};
+pub use methods::is_world_read;
+pub use routing::Routing;
+pub use serve::{Services, ServicesConfig, is_declined};

@@ -1,8 +1,8 @@
 //! The security log of an office server (R-S3). Events are buffered in the encrypted store until a node has
 //! added them to its own log.
 
-use okno_api::offline::handle::{Shared, sure};
-use okno_infra::security_log::{Event, EventKind, SecurityLog, Taken};
+use okno_api::offline::handle::{OfficeHandle, or_exit};
+use okno_infra::security_log::{Event, EventKind, EventReceiver, SecurityLog};
 use okno_proto::v1;
 use okno_runtime::office::Notes;
 use okno_storage::{engine::Sync, error::StorageError};
@@ -18,66 +18,66 @@ use std::{
 /// The key space of the notes that hold events. Each note is a batch of events, keyed by a sequence number.
 const RECORDS: u8 = 3;
 /// The maximum number of events in one note.
-const NOTED_AT_ONCE: usize = 32;
+const EVENTS_PER_NOTE: usize = 32;
 /// The target size of one upload to the cluster, in bytes. It takes a quarter of a second at 256 kbit/s.
-const CARRIED_BYTES: usize = 8 * 1024;
+const UPLOAD_BYTES: usize = 8 * 1024;
 /// The limit on buffered bytes, enough for over a million events. Beyond it, calls that must be audited are
 /// not served. Denials, which anyone can cause, are dropped once half of it is used.
 const BYTES_MAX: u64 = 256 * 1024 * 1024;
 /// The group commit interval: events that arrive within it share one fsync, as on a node.
-const SYNC_EVERY: Duration = Duration::from_millis(200);
+const SYNC_INTERVAL: Duration = Duration::from_millis(200);
 /// The maximum number of events in one call, as the gRPC contract specifies.
 const EVENTS_MAX: usize = 256;
 const PAGE: usize = 256;
 
 /// The durable buffer of security events that await upload to the cluster. Its methods block.
-pub(super) struct Records {
+pub(super) struct EventBuffer {
     notes: Notes,
     bytes: AtomicU64,
 }
 
 /// A batch of the oldest buffered events, with the keys and sizes of the notes that hold them.
 #[derive(Default)]
-pub(super) struct Oldest {
+pub(super) struct EventBatch {
     pub events: Vec<v1::OfficeEvent>,
     pub notes: Vec<(Vec<u8>, u64)>,
 }
 
-impl Records {
+impl EventBuffer {
     /// Opens the buffer and starts its writer thread, which exits when the last clone of the returned log is
     /// dropped.
-    pub fn open(shared: &Arc<Shared>) -> std::io::Result<(Arc<Self>, SecurityLog)> {
+    pub fn open(shared: &Arc<OfficeHandle>) -> std::io::Result<(Arc<Self>, SecurityLog)> {
         let (notes, mut next, mut bytes) = (shared.notes(), 0_u64, 0);
         loop {
-            let page = sure(notes.list(RECORDS, &next.to_be_bytes(), PAGE));
+            let page = or_exit(notes.list(RECORDS, &next.to_be_bytes(), PAGE));
             let Some(last) = page.last().and_then(|(key, _)| key.first_chunk()) else { break };
             next = u64::from_be_bytes(*last) + 1;
             bytes += page.iter().map(|(_, note)| note.len() as u64).sum::<u64>();
         }
         let records = Arc::new(Self { notes, bytes: AtomicU64::new(bytes) });
-        let (log, taken) = SecurityLog::kept_elsewhere();
+        let (log, receiver) = SecurityLog::with_receiver();
         let (own, shared) = (Arc::clone(&records), Arc::clone(shared));
         std::thread::Builder::new()
             .name("security-log".into())
-            .spawn(move || own.write(&taken, &shared, next))?;
+            .spawn(move || own.write(&receiver, &shared, next))?;
         Ok((records, log))
     }
 
-    fn write(&self, taken: &Taken, shared: &Shared, mut next: u64) {
-        while let Some(mut events) = taken.next(Duration::from_secs(1)) {
+    fn write(&self, receiver: &EventReceiver, shared: &OfficeHandle, mut next: u64) {
+        while let Some(mut events) = receiver.next(Duration::from_secs(1)) {
             let bytes = self.bytes.load(Relaxed);
-            taken.set_full(bytes >= BYTES_MAX);
+            receiver.set_full(bytes >= BYTES_MAX);
             events.retain(|event| event.kind != EventKind::Denied || bytes < BYTES_MAX / 2);
-            let (at_ms, mut notes) = (shared.time_ms(), events.chunks(NOTED_AT_ONCE).peekable());
-            while let Some(some) = notes.next() {
-                let events = some.iter().map(|event| told(event, at_ms)).collect();
+            let (at_ms, mut notes) = (shared.time_ms(), events.chunks(EVENTS_PER_NOTE).peekable());
+            while let Some(chunk) = notes.next() {
+                let events = chunk.iter().map(|event| to_proto(event, at_ms)).collect();
                 let note = v1::RecordOfficeEventsRequest { events }.encode_to_vec();
                 let sync = if notes.peek().is_none() { Sync::Yes } else { Sync::No };
                 self.bytes.fetch_add(note.len() as u64, Relaxed);
-                sure(self.notes.put(RECORDS, &next.to_be_bytes(), Some(&note), sync));
+                or_exit(self.notes.put(RECORDS, &next.to_be_bytes(), Some(&note), sync));
                 next += 1;
             }
-            std::thread::sleep(SYNC_EVERY);
+            std::thread::sleep(SYNC_INTERVAL);
         }
     }
 
@@ -86,11 +86,11 @@ impl Records {
     }
 
     /// Returns the oldest events, as many as fit into one upload.
-    pub fn oldest(&self) -> Oldest {
-        let (mut oldest, mut bytes) = (Oldest::default(), 0);
-        for (key, note) in sure(self.notes.list(RECORDS, &[], PAGE / 4)) {
+    pub fn oldest(&self) -> EventBatch {
+        let (mut oldest, mut bytes) = (EventBatch::default(), 0);
+        for (key, note) in or_exit(self.notes.list(RECORDS, &[], PAGE / 4)) {
             bytes += note.len();
-            let full = bytes > CARRIED_BYTES || oldest.events.len() + NOTED_AT_ONCE > EVENTS_MAX;
+            let full = bytes > UPLOAD_BYTES || oldest.events.len() + EVENTS_PER_NOTE > EVENTS_MAX;
             if full && !oldest.notes.is_empty() {
                 break;
             }
@@ -98,7 +98,7 @@ impl Records {
                 what: "note of the security log",
                 detail: error.to_string(),
             });
-            oldest.events.extend(sure(read).events);
+            oldest.events.extend(or_exit(read).events);
             oldest.notes.push((key, note.len() as u64));
         }
         oldest
@@ -106,15 +106,15 @@ impl Records {
 
     /// Deletes notes whose events a node has logged. The deletion is not synced, so a crash may cause events
     /// to be uploaded twice, but never loses them.
-    pub fn carried(&self, notes: &[(Vec<u8>, u64)]) {
+    pub fn remove_uploaded(&self, notes: &[(Vec<u8>, u64)]) {
         for (key, bytes) in notes {
-            sure(self.notes.put(RECORDS, key, None, Sync::No));
+            or_exit(self.notes.put(RECORDS, key, None, Sync::No));
             self.bytes.fetch_sub(*bytes, Relaxed);
         }
     }
 }
 
-fn told(event: &Event, at_ms: i64) -> v1::OfficeEvent {
+fn to_proto(event: &Event, at_ms: i64) -> v1::OfficeEvent {
     let kind = match event.kind {
         EventKind::Denied => "denied",
         EventKind::PersonalRead => "personal_read",

@@ -1,6 +1,6 @@
 //! Runs the handlers, middleware and sessions of `okno-api` over an office's replica.
 
-use super::{methods, security_log::Records, upload::STATUS_ADDRESS};
+use super::{methods, security_log::EventBuffer, upload::STATUS_ADDRESS};
 use anyhow::Context as _;
 use arc_swap::ArcSwap;
 use futures::{FutureExt, future::BoxFuture};
@@ -10,19 +10,19 @@ use okno_api::{
     backend::Backend,
     failure::{Failure, Language},
     features::{
-        files::{self, store::Shelf},
-        forms::renderer::Press,
+        files::{self, store::BlobStore},
+        forms::renderer::FormRenderer,
         workstations::{
             self, Leases,
             attendance::{self, Attendance},
         },
     },
-    middleware::{Front, FrontLayer, FrontState, until},
+    middleware::{Middleware, MiddlewareLayer, MiddlewareState, until},
     offline::{
-        file_notes::Papers,
-        handle::{Shared, sure},
+        file_notes::FileNotes,
+        handle::{OfficeHandle, or_exit},
     },
-    platform::{Platform, line_needed},
+    platform::{Platform, link_needed},
     rpc::{Router, Routes},
     sessions::Sessions,
     settings::ClientsSection,
@@ -32,7 +32,7 @@ use okno_api::{
 use okno_cluster::NodePhase;
 use okno_infra::{
     identity::{Caller, Kind},
-    metrics::MethodFigures,
+    metrics::MethodMetrics,
     tls::ConnectionInfo,
 };
 use okno_runtime::office::Route;
@@ -56,13 +56,13 @@ const WATCHES_MAX: usize = 256;
 const WORKSTATIONS_MAX: usize = 256;
 /// The node id that an office server reports in its responses. No real node has it.
 const NO_NODE: u64 = 0;
-const NOT_HERE: &str = "NO_LEADER";
+const DECLINED_REASON: &str = "NO_LEADER";
 /// The interval between purges of old notes about files that the cluster already has.
-const FORGET_EVERY: Duration = Duration::from_secs(3_600);
+const PURGE_INTERVAL: Duration = Duration::from_secs(3_600);
 
 /// The arguments of [`Services::start`].
-pub struct Parts {
-    pub shared: Arc<Shared>,
+pub struct ServicesConfig {
+    pub shared: Arc<OfficeHandle>,
     /// The cluster's name.
     pub cluster: String,
     /// The data directory. Files are stored in a subdirectory.
@@ -79,46 +79,47 @@ pub struct Parts {
 /// The local gRPC services. They offer the API that a node's pages use, and treat every call as coming from
 /// `web/office.<code>`.
 ///
-/// Unless the route is [`Route::Here`], calls are declined with a response that [`not_here`] recognizes, and
+/// Unless the route is [`Route::Local`], calls are declined with a response that [`is_declined`] recognizes, and
 /// open streams end with the same error. The exceptions are reads of pending files, the catalogue and the
 /// directory, which are also served while online. Cloning is cheap.
 #[derive(Clone)]
 pub struct Services {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<OfficeHandle>,
     pub(super) backend: Arc<Backend>,
-    pub(super) papers: Arc<Papers>,
-    pub(super) records: Arc<Records>,
-    front: Front<Router>,
+    pub(super) pending_files: Arc<FileNotes>,
+    pub(super) events: Arc<EventBuffer>,
+    middleware: Middleware<Router>,
     router: Router,
     caller: Caller,
 }
 
 /// Returns true if [`Services`] declined the call without any effect, because the office is not working
 /// offline.
-pub fn not_here(response: &Response<Body>) -> bool {
+pub fn is_declined(response: &Response<Body>) -> bool {
     Status::from_header_map(response.headers()).is_some_and(|status| {
-        status.code() == tonic::Code::Unavailable && okno_client::read_error(&status).reason() == NOT_HERE
+        status.code() == tonic::Code::Unavailable
+            && okno_client::read_error(&status).reason() == DECLINED_REASON
     })
 }
 
-fn elsewhere() -> Failure {
-    Failure::not_applied(NOT_HERE, Duration::from_millis(50), "the office does not work alone now")
+fn declined() -> Failure {
+    Failure::not_applied(DECLINED_REASON, Duration::from_millis(50), "the office does not work alone now")
 }
 
 impl Services {
     /// Starts the services. It needs a multi-threaded runtime, and blocks while it reads the stored notes.
-    pub fn start(parts: Parts) -> anyhow::Result<Self> {
-        let Parts { shared, cluster, data_dir, files_key, web, registry, stop } = parts;
+    pub fn start(config: ServicesConfig) -> anyhow::Result<Self> {
+        let ServicesConfig { shared, cluster, data_dir, files_key, web, registry, stop } = config;
         let clients = ClientsSection::default();
-        let papers = Arc::new(Papers::open(shared.notes()));
-        let (records, security) = Records::open(&shared).context("starting the security log")?;
+        let pending_files = Arc::new(FileNotes::open(shared.notes()));
+        let (events, security) = EventBuffer::open(&shared).context("starting the security log")?;
         let store = Files::open(&data_dir, files_key).context("opening the folder of files")?;
-        let shelf =
-            Shelf::in_office(data_dir, store, papers.clone()).context("starting the threads of files")?;
+        let blobs = BlobStore::in_office(data_dir, store, pending_files.clone())
+            .context("starting the threads of files")?;
         // Receipts print the address of the cluster's pages, not of this server's.
-        let press = Press::new(&[]);
-        let address = sure(shared.notes().get(STATUS_ADDRESS.0, STATUS_ADDRESS.1)).unwrap_or_default();
-        press.set_status_address(String::from_utf8_lossy(&address).into_owned());
+        let forms = FormRenderer::new(&[]);
+        let address = or_exit(shared.notes().get(STATUS_ADDRESS.0, STATUS_ADDRESS.1)).unwrap_or_default();
+        forms.set_status_address(String::from_utf8_lossy(&address).into_owned());
         let backend = Arc::new(Backend {
             node_id: NO_NODE,
             started_at: std::time::SystemTime::now(),
@@ -131,10 +132,10 @@ impl Services {
             record_reads: true,
             notices: Arc::default(),
             leases: Leases::new(clients.workstation_lease, WORKSTATIONS_MAX),
-            press,
+            form_renderer: forms,
             boards: Default::default(),
-            files: Arc::new(shelf),
-            easel: Default::default(),
+            files: Arc::new(blobs),
+            page_renderer: Default::default(),
             signer: None,
             watches: Arc::new(Semaphore::new(WATCHES_MAX)),
             stop: stop.clone(),
@@ -149,13 +150,13 @@ impl Services {
             Routes::new(backend.clone(), usize::try_from(message_bytes_max).unwrap_or(usize::MAX));
         okno_api::features::routes(&mut routes, &sessions, &web);
         let router = routes.finish(tonic::service::Routes::default());
-        let state = FrontState {
+        let state = MiddlewareState {
             listener: Listener::Clients,
             deadline_default: clients.deadline_default,
             message_bytes_max,
             phase: watch::channel(NodePhase::Serving).1,
             security,
-            figures: MethodFigures::register(&registry, access::methods())?,
+            metrics: MethodMetrics::register(&registry, access::methods())?,
             served_by: HeaderValue::from(NO_NODE),
             leader: ArcSwap::from_pointee(None),
             intake: Arc::default(),
@@ -163,52 +164,52 @@ impl Services {
             sessions: Some(sessions),
         };
         let services = Self {
-            caller: Caller::of(&cluster, Kind::Web, &format!("office.{}", shared.code())),
-            front: FrontLayer(Arc::new(state)).layer(router.clone()),
+            caller: Caller::new(&cluster, Kind::Web, &format!("office.{}", shared.code())),
+            middleware: MiddlewareLayer(Arc::new(state)).layer(router.clone()),
             router,
             shared,
             backend,
-            papers,
-            records,
+            pending_files,
+            events,
         };
-        services.keep();
+        services.spawn_tasks();
         Ok(services)
     }
 
     /// Spawns the background tasks, which run until the program stops.
-    fn keep(&self) {
+    fn spawn_tasks(&self) {
         let (backend, attendance) = (&self.backend, Arc::new(Attendance::default()));
         tokio::spawn(workstations::sweep(backend.clone()));
-        tokio::spawn(attendance::tell(backend.clone(), attendance.clone()));
-        tokio::spawn(attendance::keep(backend.clone(), attendance));
+        tokio::spawn(attendance::report_leases(backend.clone(), attendance.clone()));
+        tokio::spawn(attendance::run_ledger(backend.clone(), attendance));
         tokio::spawn(
             backend
                 .stop
                 .clone()
-                .run_until_cancelled_owned(files::store::keep_in_office(backend.files.clone())),
+                .run_until_cancelled_owned(files::store::run_in_office(backend.files.clone())),
         );
         let (shared, own) = (self.shared.clone(), backend.clone());
         tokio::spawn(backend.stop.clone().run_until_cancelled_owned(async move {
             loop {
-                shared.spell_over(shared.spell()).await;
+                shared.offline_period_over(shared.offline_period()).await;
                 // The cached boards follow the journal of the offline period, which no longer exists.
-                own.boards.forget();
+                own.boards.clear();
             }
         }));
-        let (papers, own) = (self.papers.clone(), backend.clone());
+        let (pending_files, own) = (self.pending_files.clone(), backend.clone());
         tokio::spawn(backend.stop.clone().run_until_cancelled_owned(async move {
             loop {
-                let (papers, now_ms) = (papers.clone(), own.platform.now_ms());
+                let (pending_files, now_ms) = (pending_files.clone(), own.platform.now_ms());
                 // A panic has already been logged.
-                let _ = own.files.blocking(move || papers.forget_old(now_ms)).await;
-                tokio::time::sleep(FORGET_EVERY).await;
+                let _ = own.files.blocking(move || pending_files.forget_old(now_ms)).await;
+                tokio::time::sleep(PURGE_INTERVAL).await;
             }
         }));
     }
 
     /// Returns the number of files not yet uploaded to the cluster.
-    pub fn files_waiting(&self) -> u64 {
-        self.papers.count() as u64
+    pub fn pending_file_count(&self) -> u64 {
+        self.pending_files.count() as u64
     }
 }
 
@@ -222,45 +223,45 @@ impl Service<Request<Body>> for Services {
     }
 
     fn call(&mut self, mut request: Request<Body>) -> Self::Future {
-        let language = Language::of_header(
+        let language = Language::from_header(
             request.headers().get(http::header::ACCEPT_LANGUAGE).map(HeaderValue::as_bytes),
         );
         let refused = move |failure: Failure| Ok(failure.status(language).into_http());
         let (shared, path) = (self.shared.clone(), request.uri().path());
         // Read the offline period before the route, so that a period that ends in between is detected.
-        let (spell, route) = (shared.spell(), shared.route());
-        let near = methods::reads_a_file(path) || (methods::reads_the_world(path) && shared.is_ready());
-        if route != Route::Here && !(near && route == Route::Cluster) {
-            return std::future::ready(refused(elsewhere())).boxed();
+        let (period, route) = (shared.offline_period(), shared.route());
+        let local_read = methods::is_file_read(path) || (methods::is_world_read(path) && shared.is_ready());
+        if route != Route::Local && !(local_read && route == Route::Cluster) {
+            return std::future::ready(refused(declined())).boxed();
         }
         // A method that nodes do not know either is left for the middleware to reject.
-        let rule = access::find(path).map(|place| &access::RULES[place]);
+        let rule = access::find(path).map(|index| &access::RULES[index]);
         if rule.is_some() && !self.router.serves(path) {
-            return std::future::ready(refused(line_needed())).boxed();
+            return std::future::ready(refused(link_needed())).boxed();
         }
         let from = request.extensions().get::<Arc<ConnectionInfo>>();
         let remote = from.map_or(SocketAddr::from((Ipv4Addr::LOCALHOST, 0)), |connection| connection.remote);
         request.extensions_mut().insert(Arc::new(ConnectionInfo { remote, caller: Ok(self.caller.clone()) }));
-        let answer = self.front.call(request);
+        let future = self.middleware.call(request);
         async move {
-            let response = answer.await?;
+            let response = future.await?;
             let failed = response.headers().contains_key("grpc-status");
             let Some(rule) = rule else { return Ok(response) };
-            if near {
+            if local_read {
                 // Defer to the cluster: the file may have just been uploaded, or the replica may lag.
                 let gone = failed && shared.route() == Route::Cluster;
-                return if gone { refused(elsewhere()) } else { Ok(response) };
+                return if gone { refused(declined()) } else { Ok(response) };
             }
             // Reconnecting rewrites the replica, and the read may have seen a partial rewrite.
-            if rule.class.is_none() && (shared.route() != Route::Here || shared.spell() != spell) {
-                return refused(elsewhere());
+            if rule.class.is_none() && (shared.route() != Route::Local || shared.offline_period() != period) {
+                return refused(declined());
             }
             if !rule.stream || failed {
                 return Ok(response);
             }
             let over = async move {
-                shared.spell_over(spell).await;
-                elsewhere()
+                shared.offline_period_over(period).await;
+                declined()
             };
             Ok(response.map(|inner| until(inner, over, language)))
         }

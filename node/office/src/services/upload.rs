@@ -8,7 +8,7 @@ use super::Services;
 use bytes::Bytes;
 use okno_api::{
     failure::Failure,
-    offline::{SHEET_NAME, STATUS_HEADER, handle::sure, pass::pass_header},
+    offline::{SHEET_NAME, STATUS_HEADER, handle::or_exit, pass::pass_header},
 };
 use okno_client::Class;
 use okno_domain::{
@@ -36,46 +36,46 @@ const PIECE_MIN: u64 = 4 * 1024;
 const PIECE_MAX: u64 = 256 * 1024;
 /// The target transfer time of a piece, in addition to the round trip.
 const PIECE_TIME: Duration = Duration::from_millis(250);
-const CALL_WITHIN: Duration = Duration::from_secs(15);
+const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 /// The pause when there is nothing to upload, or when the cluster does not respond.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The pause between attempts while the server is fenced. It is long because each attempt logs a denial on a
 /// node.
-const FENCED_EVERY: Duration = Duration::from_secs(10);
+const FENCED_INTERVAL: Duration = Duration::from_secs(10);
 /// The delay before retrying a file that the cluster refused or that cannot be read.
-const REFUSED_FOR: Duration = Duration::from_secs(600);
+const REFUSED_DELAY: Duration = Duration::from_secs(600);
 /// The interval at which the status address for receipts is refreshed from the cluster when there are no
 /// events to upload.
-const ASK_EVERY: Duration = Duration::from_secs(600);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(600);
 
 /// Returns true if the office is not deciding commands locally on this route, so that uploading may proceed.
-const fn is_told(route: Route) -> bool {
+const fn may_upload(route: Route) -> bool {
     matches!(route, Route::Cluster | Route::Fenced)
 }
 
 /// The reason why an upload step failed.
-enum Halt {
+enum UploadError {
     /// The link or the cluster failed temporarily, and the same step is retried.
-    Later(String),
+    Transient(String),
     /// The cluster refused this file, or it cannot be read.
     Refused(String),
 }
 
-impl From<Status> for Halt {
+impl From<Status> for UploadError {
     fn from(status: Status) -> Self {
         let error = okno_client::read_error(&status);
         // These refusals are temporary: a different node lacks the earlier pieces, and a fenced server may be
         // admitted.
-        let passes = matches!(error.reason(), "UPLOAD_INCOMPLETE" | "OFFICE_MACHINE_FENCED");
-        if error.class() == Class::Refused && !passes {
+        let transient = matches!(error.reason(), "UPLOAD_INCOMPLETE" | "OFFICE_MACHINE_FENCED");
+        if error.class() == Class::Refused && !transient {
             Self::Refused(error.to_string())
         } else {
-            Self::Later(error.to_string())
+            Self::Transient(error.to_string())
         }
     }
 }
 
-impl From<Failure> for Halt {
+impl From<Failure> for UploadError {
     fn from(failure: Failure) -> Self {
         Self::Refused(format!("it cannot be read: {failure:?}"))
     }
@@ -83,13 +83,13 @@ impl From<Failure> for Halt {
 
 /// Adapts the piece size to the amount that the link transfers in [`PIECE_TIME`].
 #[derive(Debug)]
-struct Pace {
+struct Pacer {
     bytes: u64,
     /// The shortest response time so far, used as the estimate of the round trip.
     round_trip: Duration,
 }
 
-impl Pace {
+impl Pacer {
     const fn new() -> Self {
         Self { bytes: PIECE_MIN, round_trip: Duration::MAX }
     }
@@ -105,73 +105,83 @@ impl Pace {
     }
 }
 
-struct Carrier<'a> {
+struct Uploader<'a> {
     services: &'a Services,
     channel: Channel,
     headers: MetadataMap,
-    pace: Pace,
+    pacer: Pacer,
     /// The file being uploaded, and the number of its bytes that the cluster has.
-    under_way: Option<(FileRef, u64)>,
-    asked: Option<Instant>,
+    current: Option<(FileRef, u64)>,
+    refreshed_at: Option<Instant>,
 }
 
 impl Services {
     /// Uploads pending files and security events until the program stops. `channel` must connect to a node
     /// with the office's certificate. The future can be dropped and restarted at any point, but only one may
     /// run at a time.
-    pub async fn carry(&self, channel: Channel, pass: Pass) {
+    pub async fn run_uploads(&self, channel: Channel, pass: Pass) {
         let mut headers = http::HeaderMap::new();
         headers.insert(metadata::PASS, pass_header(&pass));
         let headers = MetadataMap::from_headers(headers);
-        let mut carrier =
-            Carrier { services: self, channel, headers, pace: Pace::new(), under_way: None, asked: None };
-        self.backend.stop.run_until_cancelled(carrier.run()).await;
+        let mut uploader = Uploader {
+            services: self,
+            channel,
+            headers,
+            pacer: Pacer::new(),
+            current: None,
+            refreshed_at: None,
+        };
+        self.backend.stop.run_until_cancelled(uploader.run()).await;
     }
 }
 
-impl Carrier<'_> {
+impl Uploader<'_> {
     async fn run(&mut self) {
         let mut changes = self.services.shared.changes();
-        while changes.wait_for(|route| is_told(*route)).await.is_ok() {
+        while changes.wait_for(|route| may_upload(*route)).await.is_ok() {
             let fenced = self.services.shared.route() == Route::Fenced;
-            if fenced && !self.is_left_to_carry().await {
-                sleep(FENCED_EVERY).await;
+            if fenced && !self.has_pending().await {
+                sleep(FENCED_INTERVAL).await;
                 continue;
             }
-            let stepped = timeout(CALL_WITHIN * 2, self.step()).await;
-            match stepped.unwrap_or_else(|_| Err(Halt::Later("no answer".to_owned()))) {
+            let stepped = timeout(CALL_TIMEOUT * 2, self.step()).await;
+            match stepped.unwrap_or_else(|_| Err(UploadError::Transient("no answer".to_owned()))) {
                 Ok(true) => continue,
                 Ok(false) => {}
-                Err(Halt::Later(why) | Halt::Refused(why)) => {
+                Err(UploadError::Transient(why) | UploadError::Refused(why)) => {
                     tracing::debug!(why, "files and records wait");
-                    self.pace = Pace::new();
+                    self.pacer = Pacer::new();
                 }
             }
-            sleep(if fenced { FENCED_EVERY } else { LOOK_EVERY }).await;
+            sleep(if fenced { FENCED_INTERVAL } else { POLL_INTERVAL }).await;
         }
     }
 
     /// Returns true if files or events are pending and the journal is fully synced. A retired server may be
     /// admitted to deliver its data, and must sync its journal first.
-    async fn is_left_to_carry(&self) -> bool {
-        let Services { shared, papers, records, .. } = self.services;
-        (papers.count() > 0 || !records.is_empty())
-            && shared.look(|office, now| Ok(office.status(now)?.untold == 0)).await
+    async fn has_pending(&self) -> bool {
+        let Services { shared, pending_files, events: records, .. } = self.services;
+        (pending_files.count() > 0 || !records.is_empty())
+            && shared.read(|office, now| Ok(office.status(now)?.unsynced == 0)).await
     }
 
     /// Performs one upload step. Returns false if there was nothing to upload.
-    async fn step(&mut self) -> Result<bool, Halt> {
-        let next = self.services.papers.next();
-        let due = !self.services.records.is_empty() || self.asked.is_none_or(|at| at.elapsed() >= ASK_EVERY);
+    async fn step(&mut self) -> Result<bool, UploadError> {
+        let next = self.services.pending_files.next();
+        let due = !self.services.events.is_empty()
+            || self.refreshed_at.is_none_or(|at| at.elapsed() >= REFRESH_INTERVAL);
         // A failure to upload the log must not block the files.
-        let recorded =
-            if due && !next.is_some_and(|(_, wanted)| wanted) { self.record().await } else { Ok(false) };
+        let recorded = if due && !next.is_some_and(|(_, wanted)| wanted) {
+            self.upload_events().await
+        } else {
+            Ok(false)
+        };
         let Some((id, _)) = next else { return recorded };
         match self.send(id).await {
-            Err(Halt::Refused(why)) => {
+            Err(UploadError::Refused(why)) => {
                 tracing::error!(file = %id, why, "a file does not get to the cluster; it stays, and is tried again");
-                self.services.papers.rest(id, Instant::now() + REFUSED_FOR);
-                self.under_way = None;
+                self.services.pending_files.defer(id, Instant::now() + REFUSED_DELAY);
+                self.current = None;
                 Ok(true)
             }
             other => other.map(|()| true),
@@ -180,27 +190,28 @@ impl Carrier<'_> {
 
     fn request<T>(&self, message: T) -> Request<T> {
         let mut request = Request::from_parts(self.headers.clone(), Default::default(), message);
-        request.set_timeout(CALL_WITHIN);
+        request.set_timeout(CALL_TIMEOUT);
         request
     }
 
-    async fn record(&mut self) -> Result<bool, Halt> {
-        let (backend, records) = (&self.services.backend, self.services.records.clone());
+    async fn upload_events(&mut self) -> Result<bool, UploadError> {
+        let (backend, records) = (&self.services.backend, self.services.events.clone());
         let reading = records.clone();
         let oldest = backend.files.blocking(move || reading.oldest()).await?;
         let request = self.request(v1::RecordOfficeEventsRequest { events: oldest.events });
-        let answer = OfficeLineServiceClient::new(self.channel.clone()).record_office_events(request).await?;
-        self.asked = Some(Instant::now());
-        let told = answer.metadata().get_bin(STATUS_HEADER).and_then(|address| address.to_bytes().ok());
-        let address = String::from_utf8_lossy(&told.unwrap_or_default()).into_owned();
+        let response =
+            OfficeLineServiceClient::new(self.channel.clone()).record_office_events(request).await?;
+        self.refreshed_at = Some(Instant::now());
+        let header = response.metadata().get_bin(STATUS_HEADER).and_then(|address| address.to_bytes().ok());
+        let address = String::from_utf8_lossy(&header.unwrap_or_default()).into_owned();
         let some = !oldest.notes.is_empty();
         let (notes, (space, key)) = (self.services.shared.notes(), STATUS_ADDRESS);
         let backend = backend.clone();
         let note = move || {
-            records.carried(&oldest.notes);
-            if backend.press.status_address() != address {
-                sure(notes.put(space, key, Some(address.as_bytes()), Sync::Yes));
-                backend.press.set_status_address(address);
+            records.remove_uploaded(&oldest.notes);
+            if backend.form_renderer.status_address() != address {
+                or_exit(notes.put(space, key, Some(address.as_bytes()), Sync::Yes));
+                backend.form_renderer.set_status_address(address);
             }
         };
         self.services.backend.files.blocking(note).await?;
@@ -208,14 +219,14 @@ impl Carrier<'_> {
     }
 
     /// Uploads the next piece of a file, or finishes the upload if the cluster has all of it.
-    async fn send(&mut self, id: FileId) -> Result<(), Halt> {
-        let (shelf, mut client) =
+    async fn send(&mut self, id: FileId) -> Result<(), UploadError> {
+        let (blobs, mut client) =
             (&self.services.backend.files, FileServiceClient::new(self.channel.clone()));
-        let (file, received) = match self.under_way.take().filter(|(file, _)| file.id == id) {
+        let (file, received) = match self.current.take().filter(|(file, _)| file.id == id) {
             Some((file, received)) => (file, Some(received)),
             None => {
-                let papers = self.services.papers.clone();
-                let Some(file) = shelf.blocking(move || papers.file(id)).await? else { return Ok(()) };
+                let pending_files = self.services.pending_files.clone();
+                let Some(file) = blobs.blocking(move || pending_files.file(id)).await? else { return Ok(()) };
                 (file, None)
             }
         };
@@ -230,17 +241,17 @@ impl Carrier<'_> {
             let request = v1::FinishUploadRequest { meta: Some(meta), upload, sha256: id.to_string() };
             // A node discards the pieces once the file is complete, so after a lost response only this call
             // is repeated.
-            self.under_way = Some((file.clone(), file.size));
+            self.current = Some((file.clone(), file.size));
             if let Err(status) = client.finish_upload(self.request(request)).await {
-                self.under_way.take_if(|_| okno_client::read_error(&status).reason() == "UPLOAD_INCOMPLETE");
+                self.current.take_if(|_| okno_client::read_error(&status).reason() == "UPLOAD_INCOMPLETE");
                 return Err(status.into());
             }
-            self.under_way = None;
+            self.current = None;
             return Ok(self.forget(file).await?);
         }
         // An empty piece queries the progress of the upload.
-        let (offset, most) = received.map_or((0, 0), |received| (received, self.pace.bytes));
-        let read = shelf.with_store(move |files| -> Result<Bytes, FileError> {
+        let (offset, most) = received.map_or((0, 0), |received| (received, self.pacer.bytes));
+        let read = blobs.with_store(move |files| -> Result<Bytes, FileError> {
             let (mut reader, mut piece) = (files.read(&id.0)?, Vec::new());
             reader.seek(SeekFrom::Start(offset))?;
             reader.take(most).read_to_end(&mut piece)?;
@@ -248,23 +259,24 @@ impl Carrier<'_> {
         });
         let data = read.await?;
         let (bytes, began) = (data.len() as u64, Instant::now());
-        let answer =
+        let response =
             client.upload_piece(self.request(v1::UploadPieceRequest { upload, offset, data })).await?;
-        self.pace.took(bytes, began.elapsed());
-        self.under_way = Some((file, answer.into_inner().received));
+        self.pacer.took(bytes, began.elapsed());
+        self.current = Some((file, response.into_inner().received));
         Ok(())
     }
 
     /// Deletes the local file once the cluster has it. If the office has gone offline again, the file is
     /// retained and uploaded again later.
     async fn forget(&self, file: FileRef) -> Result<(), Failure> {
-        let (shared, papers, id) = (self.services.shared.clone(), self.services.papers.clone(), file.id);
+        let (shared, pending_files, id) =
+            (self.services.shared.clone(), self.services.pending_files.clone(), file.id);
         let forgotten = async move {
             let forget = move |office: &mut okno_runtime::office::Office, now| {
-                let linked = is_told(office.route(now));
+                let linked = may_upload(office.route(now));
                 if linked {
                     office.forget_file(&id.to_string())?;
-                    papers.carried(&file, office.time(now));
+                    pending_files.uploaded(&file, office.time(now));
                 }
                 Ok(linked)
             };
@@ -281,11 +293,11 @@ mod tests {
     /// Simulates an upload over a link of `rate` bytes per second, and returns the piece sizes after they
     /// have stabilized.
     fn settled(rate: u64) -> Vec<u64> {
-        let (mut pace, round_trip) = (Pace::new(), Duration::from_millis(120));
-        pace.took(0, round_trip);
+        let (mut pacer, round_trip) = (Pacer::new(), Duration::from_millis(120));
+        pacer.took(0, round_trip);
         let mut piece = || {
-            let bytes = pace.bytes;
-            pace.took(bytes, round_trip + Duration::from_millis(bytes * 1_000 / rate));
+            let bytes = pacer.bytes;
+            pacer.took(bytes, round_trip + Duration::from_millis(bytes * 1_000 / rate));
             bytes
         };
         (0..100).map(|_| piece()).skip(50).collect()

@@ -4,7 +4,10 @@
 //! requests whose usual response time ran out recently, and counts how many of them were still unanswered at
 //! that point.
 
-use super::{Cited, Days, Kind, LATELY, Sign, Words, decimal, statistics::Share};
+use super::{
+    CitedCase, EarlyWarning, RECENT_WINDOWS, WarningKind, WarningText, WorkingTime, decimal,
+    statistics::Share,
+};
 use crate::Fact;
 use jiff::civil::Date;
 use std::collections::BTreeMap;
@@ -13,20 +16,20 @@ use std::collections::BTreeMap;
 const USUAL_PERCENT: usize = 90;
 /// The minimum age, in working days, of the requests that define the usual time. For newer requests only the
 /// fast answers are known, which would bias it.
-const SETTLED: f64 = 10.0;
+const BASELINE_AGE_MIN: f64 = 10.0;
 /// The minimum number of answers needed to estimate the usual time.
-const KNOWN_LEAST: usize = 20;
+const ANSWERS_MIN: usize = 20;
 /// The lower bound of the usual time in working days, about an hour. It does not matter whether an automated
 /// system answers in a second or a minute.
-const USUAL_LEAST: f64 = 0.11;
+const USUAL_MIN: f64 = 0.11;
 /// The significance level. It is strict because answers arrive in batches and are less independent than the
 /// test assumes.
-const CHANCE: f64 = 1e-5;
-const LATE_LEAST: u64 = 5;
-/// The minimum share of late requests for a warning. The share must also be at least `TIMES` times the usual
+const SIGNIFICANCE: f64 = 1e-5;
+const LATE_MIN: u64 = 5;
+/// The minimum share of late requests for a warning. The share must also be at least `RATIO_MIN` times the usual
 /// one.
-const SHARE_LEAST: f64 = 0.5;
-const TIMES: f64 = 3.0;
+const SHARE_MIN: f64 = 0.5;
+const RATIO_MIN: f64 = 3.0;
 
 #[derive(Debug)]
 struct Request {
@@ -54,7 +57,7 @@ impl Requests {
         }
     }
 
-    pub fn sign(&self, days: &Days, code: &str, authority: &Words) -> Option<Sign> {
+    pub fn warning(&self, days: &WorkingTime, code: &str, authority: &WarningText) -> Option<EarlyWarning> {
         // Yields every request with its sending time and its duration, both in working days.
         let all = || {
             let all = self.0.iter().flat_map(|(case, requests)| requests.iter().map(move |one| (case, one)));
@@ -65,39 +68,39 @@ impl Requests {
         };
         let now = days.now();
         let mut known: Vec<f64> =
-            all().filter_map(|(.., sent, took)| took.filter(|_| now - sent > SETTLED)).collect();
-        if known.len() < KNOWN_LEAST {
+            all().filter_map(|(.., sent, took)| took.filter(|_| now - sent > BASELINE_AGE_MIN)).collect();
+        if known.len() < ANSWERS_MIN {
             return None;
         }
         known.sort_by(f64::total_cmp);
-        let usual = known[(known.len() * USUAL_PERCENT).div_ceil(100) - 1].max(USUAL_LEAST);
-        LATELY.into_iter().find_map(|(span, when_ru, when_en)| {
-            let (mut lately, mut before, mut cases) = (Share::default(), Share::default(), Vec::new());
+        let usual = known[(known.len() * USUAL_PERCENT).div_ceil(100) - 1].max(USUAL_MIN);
+        RECENT_WINDOWS.into_iter().find_map(|(span, when_ru, when_en)| {
+            let (mut recent, mut before, mut cases) = (Share::default(), Share::default(), Vec::new());
             for (case, request, sent, took) in all().filter(|(.., sent, _)| sent + usual < now) {
                 let late = took.is_none_or(|took| took > usual);
                 if now - (sent + usual) > span {
                     before.count(late);
                     continue;
                 }
-                lately.count(late);
+                recent.count(late);
                 if late {
-                    cases.push(Cited { day: request.day, case: case.clone() });
+                    cases.push(CitedCase { day: request.day, case: case.clone() });
                 }
             }
-            let large = lately.some >= LATE_LEAST && lately.part() >= SHARE_LEAST.max(TIMES * before.part());
-            if !large || lately.chance_after(before) >= CHANCE {
+            let large = recent.some >= LATE_MIN && recent.fraction() >= SHARE_MIN.max(RATIO_MIN * before.fraction());
+            if !large || recent.p_value_against(before) >= SIGNIFICANCE {
                 return None;
             }
-            let (ru, en) = match Days::hours(usual) {
+            let (ru, en) = match WorkingTime::hours(usual) {
                 hours if usual < 1.0 => (format!("{} раб. ч", decimal(hours)), format!("{hours:.1} working hours")),
                 _ => (format!("{} раб. дн.", decimal(usual)), format!("{usual:.1} working days")),
             };
-            let title = Words::new(
+            let title = WarningText::new(
                 format!("Ответы приходят медленнее обычного: {}", authority.ru),
                 format!("Answers come more slowly than usual: {}", authority.en),
             );
-            let (Share { some, all }, now, then) = (lately, lately.percent(), before.percent());
-            let grounds = Words::new(
+            let (Share { some, all }, now, then) = (recent, recent.percent(), before.percent());
+            let evidence = WarningText::new(
                 format!(
                     "Обычно ответ приходит не позже чем через {ru} после запроса. {when_ru} в это время не уложились {some} из {all} \
                      ({now}\u{a0}%), а в прошлые недели — {} из {} ({then}\u{a0}%).",
@@ -108,7 +111,7 @@ impl Requests {
                     before.some, before.all
                 ),
             );
-            Some(Sign::new(Kind::Authority, code, title, grounds).citing(cases.into_iter()))
+            Some(EarlyWarning::new(WarningKind::Authority, code, title, evidence).citing(cases.into_iter()))
         })
     }
 }

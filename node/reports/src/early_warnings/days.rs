@@ -5,16 +5,16 @@ use jiff::civil::Date;
 use okno_domain::time::{DAY_MS, HOUR_MS, local_date, local_hour_ms, plus_days};
 
 /// How far back the warnings look, in calendar days: one week, plus eight weeks to compare it with.
-pub const BEHIND: i32 = 63;
+pub const LOOKBACK_DAYS: i32 = 63;
 /// How far ahead the warnings look, in calendar days: enough for several working days across the longest
 /// holidays.
-pub const AHEAD: i32 = 21;
+pub const LOOKAHEAD_DAYS: i32 = 21;
 /// The hours at which a working day is assumed to start and end.
 const HOURS: (i8, i8) = (9, 18);
 
 /// A calendar of the days around the current time, which converts instants to working time.
 #[derive(Debug, Clone)]
-pub struct Days {
+pub struct WorkingTime {
     pub now_ms: i64,
     pub today: Date,
     pub offset_minutes: i32,
@@ -24,7 +24,7 @@ pub struct Days {
     known: Vec<(u32, bool)>,
 }
 
-impl Days {
+impl WorkingTime {
     pub fn new(now_ms: i64, offset_minutes: i32, works: impl Fn(Date) -> bool) -> Self {
         let today = local_date(now_ms, offset_minutes);
         let mut before = 0;
@@ -33,8 +33,8 @@ impl Days {
             before += u32::from(works);
             (before - u32::from(works), works)
         };
-        let known = (-BEHIND..=AHEAD).map(day).collect();
-        let first_ms = local_hour_ms(plus_days(today, -BEHIND), 0, offset_minutes);
+        let known = (-LOOKBACK_DAYS..=LOOKAHEAD_DAYS).map(day).collect();
+        let first_ms = local_hour_ms(plus_days(today, -LOOKBACK_DAYS), 0, offset_minutes);
         Self { now_ms, today, offset_minutes, first_ms, known }
     }
 

@@ -1,6 +1,6 @@
 //! Early warnings of operational problems (R-P4; docs/administrator/early-warnings.md).
 //!
-//! The module is pure. A [`Hall`] forecasts a queue from its current state. A [`Watch`] is given the facts of
+//! The module is pure. A [`Hall`] forecasts a queue from its current state. A [`Detector`] is given the facts of
 //! recent weeks and the open cases, and detects all other warnings.
 //!
 //! People soon ignore a warning that is often wrong. So every warning requires a change that is both
@@ -14,10 +14,10 @@ mod queue;
 mod refusals;
 pub mod statistics;
 
-pub use days::Days;
+pub use days::WorkingTime;
 pub use queue::{Hall, Visitor, Window};
 
-use crate::{Fact, FactKind, Period, dimension::authority_meant};
+use crate::{Fact, FactKind, Period, dimension::resolve_authority};
 use jiff::civil::Date;
 use okno_domain::{
     case::{Case, State},
@@ -32,7 +32,7 @@ pub const CASES_MAX: usize = 20;
 
 /// The kinds of early warning, most urgent first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub enum WarningKind {
     Queue,
     Deadlines,
     Authority,
@@ -41,12 +41,12 @@ pub enum Kind {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Words {
+pub struct WarningText {
     pub ru: String,
     pub en: String,
 }
 
-impl Words {
+impl WarningText {
     fn new(ru: String, en: String) -> Self {
         Self { ru, en }
     }
@@ -54,34 +54,34 @@ impl Words {
 
 /// A case cited as evidence for a warning, with the date that is relevant to that warning.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Cited {
+pub struct CitedCase {
     pub day: Date,
     pub case: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Sign {
-    pub kind: Kind,
+pub struct EarlyWarning {
+    pub kind: WarningKind,
     /// The office concerned; empty if the warning is based on all the observed offices.
     pub office: String,
     /// Code of the authority or service, or the officer's id.
     pub subject: String,
-    pub title: Words,
+    pub title: WarningText,
     /// The evidence: the measured values and the baseline they were compared with.
-    pub grounds: Words,
+    pub evidence: WarningText,
     /// The cited cases with the earliest dates, at most [`CASES_MAX`].
-    pub cases: Vec<Cited>,
+    pub cases: Vec<CitedCase>,
     pub cases_total: usize,
 }
 
-impl Sign {
-    fn new(kind: Kind, subject: &str, title: Words, grounds: Words) -> Self {
+impl EarlyWarning {
+    fn new(kind: WarningKind, subject: &str, title: WarningText, evidence: WarningText) -> Self {
         let subject = subject.to_owned();
-        Self { kind, office: String::new(), subject, title, grounds, cases: Vec::new(), cases_total: 0 }
+        Self { kind, office: String::new(), subject, title, evidence, cases: Vec::new(), cases_total: 0 }
     }
 
-    fn citing(self, cases: impl Iterator<Item = Cited>) -> Self {
-        let mut cases: Vec<Cited> = cases.collect();
+    fn citing(self, cases: impl Iterator<Item = CitedCase>) -> Self {
+        let mut cases: Vec<CitedCase> = cases.collect();
         cases.sort();
         let cases_total = cases.len();
         cases.truncate(CASES_MAX);
@@ -95,7 +95,7 @@ impl Sign {
 }
 
 /// Formats a count with the matching Russian plural form, e.g. `3 дела`.
-fn counted(count: u64, forms: [&str; 3]) -> String {
+fn plural_ru(count: u64, forms: [&str; 3]) -> String {
     let form = match (count % 10, count % 100) {
         (_, 11..=14) => 2,
         (1, _) => 0,
@@ -112,74 +112,75 @@ fn decimal(number: f64) -> String {
 
 /// The recent windows, in working days, that are compared with the preceding weeks, with their labels. One
 /// day detects a sudden change quickly, and five days give a small office enough data to detect one at all.
-const LATELY: [(f64, &str, &str); 2] = [
+const RECENT_WINDOWS: [(f64, &str, &str); 2] = [
     (1.0, "За последний рабочий день", "In the last working day"),
     (5.0, "За пять рабочих дней", "In five working days"),
 ];
 
 /// Collects facts and open cases, and detects every kind of warning except the queue warning.
-pub struct Watch<'a> {
-    days: Days,
+pub struct Detector<'a> {
+    days: WorkingTime,
     catalogue: &'a Catalogue,
     directory: &'a Directory,
     /// The workload, by office and authority.
-    work: BTreeMap<(String, String), deadlines::Work>,
+    work: BTreeMap<(String, String), deadlines::Workload>,
     /// The interagency requests, by authority.
     requests: BTreeMap<String, answers::Requests>,
     /// A cache that maps an authority's name, as officers typed it, to its code in reports.
-    meant: BTreeMap<String, String>,
+    resolved: BTreeMap<String, String>,
     /// The authorities' decisions, by service.
     decisions: BTreeMap<String, refusals::Decisions>,
     /// The open drafts, by office.
     drafts: BTreeMap<String, drafts::Drafts>,
 }
 
-impl<'a> Watch<'a> {
+impl<'a> Detector<'a> {
     /// The kinds of facts that must be passed to [`Self::fact`].
     pub const KINDS: [FactKind; 4] =
         [FactKind::Accepted, FactKind::Done, FactKind::Requested, FactKind::Answered];
 
-    pub fn new(days: Days, catalogue: &'a Catalogue, directory: &'a Directory) -> Self {
-        let (work, requests, meant, decisions, drafts) = Default::default();
-        Self { days, catalogue, directory, work, requests, meant, decisions, drafts }
+    pub fn new(days: WorkingTime, catalogue: &'a Catalogue, directory: &'a Directory) -> Self {
+        let (work, requests, resolved, decisions, drafts) = Default::default();
+        Self { days, catalogue, directory, work, requests, resolved, decisions, drafts }
     }
 
     /// Returns the period whose facts must be passed to [`Self::fact`].
     pub fn period(&self) -> Period {
-        Period { from: plus_days(self.days.today, -days::BEHIND), to: self.days.today }
+        Period { from: plus_days(self.days.today, -days::LOOKBACK_DAYS), to: self.days.today }
     }
 
     /// Returns the range of deadlines for which open cases must be passed to [`Self::case`], in addition to
     /// all drafts.
     pub fn due(&self) -> Period {
-        let days = (0..=days::AHEAD).map(|days| plus_days(self.days.today, days));
-        let to = days.take_while(|day| self.days.end_of(*day) - self.days.now() <= deadlines::AHEAD).last();
+        let days = (0..=days::LOOKAHEAD_DAYS).map(|days| plus_days(self.days.today, days));
+        let to =
+            days.take_while(|day| self.days.end_of(*day) - self.days.now() <= deadlines::LOOKAHEAD).last();
         Period { from: self.days.today, to: to.unwrap_or(self.days.today) }
     }
 
-    fn work(&mut self, office: &str, service: &str) -> &mut deadlines::Work {
+    fn work(&mut self, office: &str, service: &str) -> &mut deadlines::Workload {
         let authority = self.catalogue.service(service).map_or("", |service| &service.authority);
         self.work.entry((office.to_owned(), authority.to_owned())).or_default()
     }
 
     fn requests(&mut self, typed: &str) -> &mut answers::Requests {
-        let meant = self
-            .meant
+        let resolved = self
+            .resolved
             .entry(typed.to_owned())
-            .or_insert_with(|| authority_meant(self.catalogue, typed).to_owned());
-        self.requests.entry(meant.clone()).or_default()
+            .or_insert_with(|| resolve_authority(self.catalogue, typed).to_owned());
+        self.requests.entry(resolved.clone()).or_default()
     }
 
     /// Records a fact. Facts must be passed in order of their days, oldest first.
     pub fn fact(&mut self, fact: &Fact) {
         let at = self.days.at(fact.at_ms);
-        let lately = self.days.now() - at <= deadlines::BEHIND;
+        let is_recent = self.days.now() - at <= deadlines::LOOKBACK;
         match fact.kind {
-            FactKind::Accepted if lately => {
-                self.drafts.entry(fact.office.clone()).or_default().works(&fact.officer)
+            FactKind::Accepted if is_recent => {
+                self.drafts.entry(fact.office.clone()).or_default().add_officer(&fact.officer)
             }
             FactKind::Done => {
-                if lately {
+                if is_recent {
                     self.work(&fact.office, &fact.service).done += 1;
                 }
                 self.decisions.entry(fact.service.clone()).or_default().add(at, fact);
@@ -195,48 +196,48 @@ impl<'a> Watch<'a> {
         let root = case.head();
         if let (State::Draft, Some(opened)) = (case.state(), &root.opened) {
             if let Some(own) = case.officer().filter(|own| !own.officer.is_empty()) {
-                let cited = Cited {
+                let cited = CitedCase {
                     day: local_date(opened.at_ms, self.days.offset_minutes),
                     case: case.id().to_owned(),
                 };
                 self.drafts.entry(root.office.clone()).or_default().add(&own.officer, cited);
             }
         } else if let Some(deadline) = root.deadline().filter(|_| case.state().term_runs())
-            && self.due().holds(deadline.date)
+            && self.due().contains(deadline.date)
         {
-            let cited = Cited { day: deadline.date, case: case.id().to_owned() };
+            let cited = CitedCase { day: deadline.date, case: case.id().to_owned() };
             self.work(&root.office, &root.service).due.push(cited);
         }
     }
 
-    fn authority(&self, code: &str) -> Words {
+    fn authority(&self, code: &str) -> WarningText {
         match self.catalogue.authority(code) {
-            Some(known) => Words::new(known.short.ru.clone(), known.short.en.clone()),
-            None => Words::new(code.to_owned(), code.to_owned()),
+            Some(known) => WarningText::new(known.short.ru.clone(), known.short.en.clone()),
+            None => WarningText::new(code.to_owned(), code.to_owned()),
         }
     }
 
-    fn service(&self, code: &str) -> Words {
+    fn service(&self, code: &str) -> WarningText {
         match self.catalogue.service(code) {
-            Some(known) => Words::new(known.name.ru.clone(), known.name.en.clone()),
-            None => Words::new(code.to_owned(), code.to_owned()),
+            Some(known) => WarningText::new(known.name.ru.clone(), known.name.en.clone()),
+            None => WarningText::new(code.to_owned(), code.to_owned()),
         }
     }
 
     /// Returns the detected warnings, ordered by kind. Warnings about authorities and services are based on
     /// all recorded facts and name no office.
-    pub fn signs(&self) -> Vec<Sign> {
+    pub fn warnings(&self) -> Vec<EarlyWarning> {
         let days = &self.days;
         let work = self.work.iter();
         let deadlines = work.filter_map(|((office, code), work)| {
-            Some(work.sign(days, code, &self.authority(code))?.at(office))
+            Some(work.warning(days, code, &self.authority(code))?.at(office))
         });
         let slow =
-            self.requests.iter().filter_map(|(code, sent)| sent.sign(days, code, &self.authority(code)));
+            self.requests.iter().filter_map(|(code, sent)| sent.warning(days, code, &self.authority(code)));
         let refused =
-            self.decisions.iter().filter_map(|(code, made)| made.sign(days, code, &self.service(code)));
+            self.decisions.iter().filter_map(|(code, made)| made.warning(days, code, &self.service(code)));
         let drafts = self.drafts.iter().flat_map(|(office, drafts)| {
-            drafts.signs(self.directory).into_iter().map(|sign| sign.at(office))
+            drafts.warnings(self.directory).into_iter().map(|warning| warning.at(office))
         });
         deadlines.chain(slow).chain(refused).chain(drafts).collect()
     }

@@ -6,30 +6,30 @@
 //! measured today. Each run draws its own arrival rate, to reflect the uncertainty of the observed count.
 
 use super::{
-    Kind, Sign, Words, counted,
-    statistics::{self, Dice},
+    EarlyWarning, WarningKind, WarningText, plural_ru,
+    statistics::{self, Rng},
 };
 use okno_domain::{
     directory::Directory,
-    queue::{DeskState, Queue, TicketState},
+    queue::{Queue, TicketState, WindowState},
     time::{HOUR_MS, MINUTE_MS, local_date},
 };
 
 /// The window over which the arrival rate of a rush is measured. `USUAL_MS` is the window for the normal
 /// rate.
-const PACE_MS: i64 = 30 * MINUTE_MS;
+const RUSH_WINDOW_MS: i64 = 30 * MINUTE_MS;
 const USUAL_MS: i64 = 2 * HOUR_MS;
 /// The significance level at which the last half hour counts as a rush. A merely busy half hour is usually
 /// followed by a normal one.
-const RUSH_CHANCE: f64 = 1e-3;
-const PLAYS: usize = 100;
+const RUSH_SIGNIFICANCE: f64 = 1e-3;
+const RUNS: usize = 100;
 /// The number of simulation runs that must exceed the target for a warning.
-const SURE: usize = 85;
+const BAD_RUNS_MIN: usize = 85;
 /// The number of visitors who must wait too long in a run. One visitor stuck behind a long service is not a
 /// queue problem.
-const VISITORS_LEAST: usize = 3;
+const VISITORS_MIN: usize = 3;
 /// The number of measured service times needed to rely on measurements alone.
-const MEASURED_LEAST: usize = 8;
+const MEASURED_MIN: usize = 8;
 /// The range of service times, in minutes, that is assumed until enough have been measured.
 const GUESSED_MINUTES: std::ops::RangeInclusive<i64> = 5..=20;
 /// The maximum number of waiting visitors, and of arrivals, in one run. A hall with more gets a warning
@@ -94,9 +94,9 @@ impl Hall {
             let desk =
                 queue.desk(&window.number).filter(|desk| desk.day == today && desk.unattended.is_none());
             let back_ms = match desk.map(|desk| desk.state) {
-                Some(DeskState::Open) => 0,
-                Some(DeskState::Break { until_ms }) => until_ms,
-                Some(DeskState::Closed) | None => continue,
+                Some(WindowState::Open) => 0,
+                Some(WindowState::Break { until_ms }) => until_ms,
+                Some(WindowState::Closed) | None => continue,
             };
             let busy_since_ms = queue.at_window(&window.number).and_then(|ticket| match ticket.state {
                 TicketState::Called { called_ms, .. } | TicketState::InService { called_ms, .. } => {
@@ -122,55 +122,55 @@ impl Hall {
     fn arrivals(&self) -> (Vec<Visitor>, i64) {
         let first_ms = self.came.iter().map(|one| one.from_ms).min().unwrap_or(self.now_ms);
         let span_ms = (self.now_ms - first_ms + 1).min(USUAL_MS);
-        let (lately, all) = (self.since(PACE_MS), self.since(span_ms));
+        let (recent, all) = (self.since(RUSH_WINDOW_MS), self.since(span_ms));
         let rush = || {
-            statistics::of_pace(
-                lately.len() as u64,
-                PACE_MS as f64,
-                (all.len() - lately.len()) as u64,
-                (span_ms - PACE_MS) as f64,
-            ) < RUSH_CHANCE
+            statistics::rate_p_value(
+                recent.len() as u64,
+                RUSH_WINDOW_MS as f64,
+                (all.len() - recent.len()) as u64,
+                (span_ms - RUSH_WINDOW_MS) as f64,
+            ) < RUSH_SIGNIFICANCE
         };
-        if span_ms <= PACE_MS || rush() { (lately, PACE_MS) } else { (all, span_ms) }
+        if span_ms <= RUSH_WINDOW_MS || rush() { (recent, RUSH_WINDOW_MS) } else { (all, span_ms) }
     }
 
     /// Runs one simulation of the next hour. Returns the sorted times at which a visitor's wait exceeds the
     /// target. `services_ms` must be sorted.
-    fn play(&self, (lately, span_ms): (&[Visitor], i64), services_ms: &[i64], dice: &mut Dice) -> Vec<i64> {
+    fn simulate(&self, (recent, span_ms): (&[Visitor], i64), services_ms: &[i64], rng: &mut Rng) -> Vec<i64> {
         let (now_ms, end_ms) = (self.now_ms, self.now_ms + HOUR_MS);
-        let mut line: Vec<Visitor> = self.waiting.iter().take(VISITORS_MAX).copied().collect();
+        let mut visitors: Vec<Visitor> = self.waiting.iter().take(VISITORS_MAX).copied().collect();
         // Draw the arrival rate from a gamma distribution, as a sum of exponential intervals. That is the
         // uncertainty of a rate estimated from a count.
-        let pace: f64 = lately.iter().map(|_| dice.gap(1.0)).sum();
+        let pace: f64 = recent.iter().map(|_| rng.exponential(1.0)).sum();
         let mut at_ms = now_ms;
         for _ in 0..VISITORS_MAX {
-            let Some(like) = dice.pick(lately) else { break };
-            at_ms = at_ms.saturating_add(dice.gap(span_ms as f64 / pace) as i64);
+            let Some(like) = rng.pick(recent) else { break };
+            at_ms = at_ms.saturating_add(rng.exponential(span_ms as f64 / pace) as i64);
             if at_ms > self.closes_ms.min(end_ms) {
                 break;
             }
-            line.push(Visitor { group: like.group, from_ms: at_ms });
+            visitors.push(Visitor { group: like.group, from_ms: at_ms });
         }
         let mut free = |window: &Window| {
             let done_ms = window.busy_since_ms.map_or(now_ms, |since_ms| {
                 let longer =
                     &services_ms[services_ms.partition_point(|took_ms| since_ms + took_ms <= now_ms)..];
                 // If the service has already lasted longer than any measured one, treat it as starting now.
-                let rest = dice.pick(longer).map(|took_ms| since_ms + took_ms);
-                rest.unwrap_or_else(|| now_ms + dice.pick(services_ms).unwrap_or(&0))
+                let rest = rng.pick(longer).map(|took_ms| since_ms + took_ms);
+                rest.unwrap_or_else(|| now_ms + rng.pick(services_ms).unwrap_or(&0))
             });
             done_ms.max(window.back_ms)
         };
         let mut windows: Vec<(i64, &Window)> =
             self.windows.iter().map(|window| (free(window), window)).collect();
         let mut passed = Vec::new();
-        for visitor in line {
+        for visitor in visitors {
             let serving = windows
                 .iter_mut()
                 .filter(|(_, window)| window.groups.is_empty() || window.groups.contains(&visitor.group));
             let called_ms = serving.min_by_key(|(free_ms, _)| *free_ms).map_or(i64::MAX, |(free_ms, _)| {
                 let called_ms = visitor.from_ms.max(*free_ms);
-                *free_ms = called_ms + dice.pick(services_ms).unwrap_or(&0);
+                *free_ms = called_ms + rng.pick(services_ms).unwrap_or(&0);
                 called_ms
             });
             let due_ms = visitor.from_ms + self.norm_ms();
@@ -184,24 +184,24 @@ impl Hall {
 
     /// Returns a warning, or `None` if nobody is waiting or the target will probably be met for the next
     /// hour.
-    pub fn sign(&self) -> Option<Sign> {
+    pub fn warning(&self) -> Option<EarlyWarning> {
         let now_ms = self.now_ms;
         let longest_ms = self.waiting.iter().map(|visitor| now_ms - visitor.from_ms).max()?;
         // Do not warn about early arrivals before the first window opens.
         if self.windows.is_empty() && self.services_ms.is_empty() && longest_ms < self.norm_ms() / 2 {
             return None;
         }
-        let (lately, span_ms) = self.arrivals();
-        let measured = self.services_ms.len() >= MEASURED_LEAST;
+        let (recent, span_ms) = self.arrivals();
+        let measured = self.services_ms.len() >= MEASURED_MIN;
         let mut services_ms = self.services_ms.clone();
         if !measured {
             services_ms.extend(GUESSED_MINUTES.map(|minutes| minutes * MINUTE_MS));
         }
         services_ms.sort_unstable();
-        let mut dice = Dice(self.came.len() as u64);
-        let plays = (0..PLAYS).map(|_| self.play((&lately, span_ms), &services_ms, &mut dice));
-        let bad: Vec<Vec<i64>> = plays.filter(|passed| passed.len() >= VISITORS_LEAST).collect();
-        if bad.len() < SURE {
+        let mut rng = Rng(self.came.len() as u64);
+        let runs = (0..RUNS).map(|_| self.simulate((&recent, span_ms), &services_ms, &mut rng));
+        let bad: Vec<Vec<i64>> = runs.filter(|passed| passed.len() >= VISITORS_MIN).collect();
+        if bad.len() < BAD_RUNS_MIN {
             return None;
         }
         let mut first_ms: Vec<i64> = bad.iter().map(|passed| passed[0]).collect();
@@ -210,20 +210,21 @@ impl Hall {
 
         let (norm, sure) = (self.norm_minutes, bad.len());
         let title = if longest_ms > self.norm_ms() {
-            Words::new(
+            WarningText::new(
                 format!("Очередь превысила норму в {norm} мин"),
                 format!("The queue has passed the norm of {norm} min"),
             )
         } else {
-            Words::new(
+            WarningText::new(
                 format!("Очередь превысит норму в {norm} мин примерно через {within} мин"),
                 format!("The queue will pass the norm of {norm} min in about {within} min"),
             )
         };
         let service_ms = (services_ms.iter().sum::<i64>() / services_ms.len() as i64).max(1_000);
-        let (waiting, came, windows) = (self.waiting.len(), self.since(PACE_MS).len(), self.windows.len());
+        let (waiting, came, windows) =
+            (self.waiting.len(), self.since(RUSH_WINDOW_MS).len(), self.windows.len());
         let (longest, service) = (longest_ms.max(0) / MINUTE_MS, (service_ms + MINUTE_MS / 2) / MINUTE_MS);
-        let can = (windows as i64 * PACE_MS + service_ms / 2) / service_ms;
+        let can = (windows as i64 * RUSH_WINDOW_MS + service_ms / 2) / service_ms;
         let (ru, en) = if measured {
             ("сегодня в среднем", "today's average")
         } else {
@@ -240,17 +241,17 @@ impl Hall {
                 ),
             ),
         };
-        let people = counted(waiting as u64, ["человек", "человека", "человек"]);
-        let grounds = Words::new(
+        let people = plural_ru(waiting as u64, ["человек", "человека", "человек"]);
+        let evidence = WarningText::new(
             format!(
                 "В очереди {people}, самое долгое ожидание — {longest} мин. За полчаса взято талонов: {came}, а {ru}. \
-                 Норма нарушена в {sure} из {PLAYS} расчётов ближайшего часа."
+                 Норма нарушена в {sure} из {RUNS} расчётов ближайшего часа."
             ),
             format!(
                 "{waiting} wait, the longest for {longest} min. {came} took tickets in half an hour; {en}. \
-                 The norm is passed in {sure} of {PLAYS} plays of the next hour."
+                 The norm is passed in {sure} of {RUNS} plays of the next hour."
             ),
         );
-        Some(Sign::new(Kind::Queue, "", title, grounds))
+        Some(EarlyWarning::new(WarningKind::Queue, "", title, evidence))
     }
 }

@@ -28,17 +28,17 @@ impl Share {
     }
 
     /// Returns the proportion as a fraction from 0 to 1, or 0 if there are no observations.
-    pub fn part(self) -> f64 {
+    pub fn fraction(self) -> f64 {
         self.some as f64 / self.all.max(1) as f64
     }
 
     pub fn percent(self) -> u64 {
-        (self.part() * 100.0).round() as u64
+        (self.fraction() * 100.0).round() as u64
     }
 
     /// Returns the probability of a proportion at least this large if nothing has changed since `before`
     /// (one-sided Fisher's exact test).
-    pub fn chance_after(self, before: Self) -> f64 {
+    pub fn p_value_against(self, before: Self) -> f64 {
         let (some, all) = (self.some + before.some, self.all + before.all);
         let of = |k| ln_choose(some, k) + ln_choose(all - some, self.all - k) - ln_choose(all, self.all);
         (self.some..=some.min(self.all)).map(|k| of(k).exp()).sum()
@@ -49,15 +49,15 @@ impl Share {
 /// `behind` days and an unchanged rate. Both spans must be positive.
 ///
 /// The rate is itself an estimate, so this compares two Poisson counts, which reduces to a binomial tail.
-pub fn of_pace(wanted: u64, ahead: f64, seen: u64, behind: f64) -> f64 {
-    let (all, part) = (wanted + seen, ahead / (ahead + behind));
-    let of = |k: u64| ln_choose(all, k) + k as f64 * part.ln() + (all - k) as f64 * (1.0 - part).ln();
+pub fn rate_p_value(wanted: u64, ahead: f64, seen: u64, behind: f64) -> f64 {
+    let (all, fraction) = (wanted + seen, ahead / (ahead + behind));
+    let of = |k: u64| ln_choose(all, k) + k as f64 * fraction.ln() + (all - k) as f64 * (1.0 - fraction).ln();
     (wanted..=all).map(|k| of(k).exp()).sum()
 }
 
 /// Returns the Poisson probability of at least `count` events when `usual`, which must be positive, are
 /// expected.
-pub fn of_count(count: u64, usual: f64) -> f64 {
+pub fn poisson_tail(count: u64, usual: f64) -> f64 {
     let fewer: f64 = (0..count).map(|k| (k as f64 * usual.ln() - usual - ln_factorial(k)).exp()).sum();
     (1.0 - fewer).max(0.0)
 }
@@ -65,11 +65,11 @@ pub fn of_count(count: u64, usual: f64) -> f64 {
 /// A seeded random number generator (SplitMix64). It is deterministic, so that every node computes the same
 /// forecast.
 #[derive(Debug, Clone)]
-pub struct Dice(pub u64);
+pub struct Rng(pub u64);
 
-impl Dice {
+impl Rng {
     /// Returns a uniform random number strictly between 0 and 1.
-    pub fn roll(&mut self) -> f64 {
+    pub fn uniform(&mut self) -> f64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
@@ -77,13 +77,13 @@ impl Dice {
     }
 
     /// Returns an exponentially distributed interval with the given mean, as between random arrivals.
-    pub fn gap(&mut self, mean: f64) -> f64 {
-        -self.roll().ln() * mean
+    pub fn exponential(&mut self, mean: f64) -> f64 {
+        -self.uniform().ln() * mean
     }
 
     /// Returns a random element, or `None` if the slice is empty.
     pub fn pick<'a, T>(&mut self, among: &'a [T]) -> Option<&'a T> {
-        among.get((self.roll() * among.len() as f64) as usize)
+        among.get((self.uniform() * among.len() as f64) as usize)
     }
 }
 
@@ -96,10 +96,10 @@ mod tests {
         let near =
             |found: f64, known: f64| assert!((found / known - 1.0).abs() < 1e-4, "{found}, not {known}");
         // Fisher's lady tasting tea, who identifies three of four cups correctly.
-        near(Share { some: 3, all: 4 }.chance_after(Share { some: 1, all: 4 }), 17.0 / 70.0);
-        near(Share { some: 0, all: 40 }.chance_after(Share { some: 30, all: 400 }), 1.0);
+        near(Share { some: 3, all: 4 }.p_value_against(Share { some: 1, all: 4 }), 17.0 / 70.0);
+        near(Share { some: 0, all: 40 }.p_value_against(Share { some: 30, all: 400 }), 1.0);
         // At least sixty heads in a hundred coin tosses.
-        near(of_pace(60, 2.0, 40, 2.0), 0.028_444);
-        near(of_count(3, 1.0), 1.0 - 2.5 / std::f64::consts::E);
+        near(rate_p_value(60, 2.0, 40, 2.0), 0.028_444);
+        near(poisson_tail(3, 1.0), 1.0 - 2.5 / std::f64::consts::E);
     }
 }

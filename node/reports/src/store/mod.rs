@@ -29,12 +29,12 @@ use std::{
 
 /// The store's format version. Increment it whenever the records or the meaning of facts change; a store with
 /// another version is rebuilt.
-const FORM: u32 = 1;
+const FORMAT_VERSION: u32 = 1;
 const STATE: &str = "state";
 
 /// The position up to which the journal has been processed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Place {
+pub struct JournalPosition {
     pub index: u64,
     /// The journal's hash chain at `index`, which identifies the history that was processed.
     pub chain: [u8; 32],
@@ -42,27 +42,27 @@ pub struct Place {
 
 /// The metadata of one fact file: its length, its checksum, and whether it contains retractions.
 #[derive(Debug, Clone, Copy, Default, Serialize, Deserialize)]
-struct Shelf {
+struct FileMeta {
     bytes: u64,
     checksum: u32,
     retractions: bool,
 }
 
 /// The metadata of one day's files, indexed by [`FactKind`].
-type Day = [Shelf; FactKind::ALL.len()];
+type Day = [FileMeta; FactKind::ALL.len()];
 
 #[derive(Serialize, Deserialize)]
 struct State {
-    place: Place,
+    place: JournalPosition,
     names: Vec<String>,
     days: BTreeMap<Date, Arc<Day>>,
 }
 
 /// The single writer of a fact store. Readers use a [`View`].
 pub struct Store {
-    now: View,
+    current: View,
     unsaved: BTreeSet<PathBuf>,
-    saved: Place,
+    saved: JournalPosition,
 }
 
 fn path_of(folder: &Path, day: Date, kind: FactKind) -> PathBuf {
@@ -76,11 +76,15 @@ fn make(folder: &Path) -> std::io::Result<()> {
 impl Store {
     /// Opens the store as it was last saved. If its state cannot be read, the store is cleared.
     pub fn open(folder: &Path) -> Result<Self, Error> {
-        let mut store = Self { now: View::empty(folder), unsaved: BTreeSet::new(), saved: Place::default() };
-        match fs::read(folder.join(STATE)).ok().as_deref().and_then(state_of) {
+        let mut store = Self {
+            current: View::empty(folder),
+            unsaved: BTreeSet::new(),
+            saved: JournalPosition::default(),
+        };
+        match fs::read(folder.join(STATE)).ok().as_deref().and_then(decode_state) {
             Some(State { place, names, days }) => {
-                (store.now.place, store.saved) = (place, place);
-                (store.now.names, store.now.days) = (Arc::new(Names::of(names)), Arc::new(days));
+                (store.current.place, store.saved) = (place, place);
+                (store.current.names, store.current.days) = (Arc::new(Names::of(names)), Arc::new(days));
             }
             None => store.clear()?,
         }
@@ -89,8 +93,12 @@ impl Store {
 
     /// Deletes all stored facts. Reads through earlier views fail from then on.
     pub fn clear(&mut self) -> Result<(), Error> {
-        let folder = self.now.folder.clone();
-        *self = Self { now: View::empty(&folder), unsaved: BTreeSet::new(), saved: Place::default() };
+        let folder = self.current.folder.clone();
+        *self = Self {
+            current: View::empty(&folder),
+            unsaved: BTreeSet::new(),
+            saved: JournalPosition::default(),
+        };
         let gone = |removed: std::io::Result<()>| match removed {
             Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
             _ => Ok(()),
@@ -100,24 +108,24 @@ impl Store {
         Ok(make(&folder)?)
     }
 
-    pub fn place(&self) -> Place {
-        self.now.place
+    pub fn place(&self) -> JournalPosition {
+        self.current.place
     }
 
     /// Returns true if a reader has detected corruption.
     pub fn is_damaged(&self) -> bool {
-        self.now.damaged.load(Ordering::Relaxed)
+        self.current.damaged.load(Ordering::Relaxed)
     }
 
     /// Returns an immutable snapshot of the current contents.
     pub fn view(&self) -> View {
-        self.now.clone()
+        self.current.clone()
     }
 
     /// Atomically adds the facts extracted from the journal up to `place`.
-    pub fn add(&mut self, facts: &[Fact], place: Place) -> Result<(), Error> {
+    pub fn add(&mut self, facts: &[Fact], place: JournalPosition) -> Result<(), Error> {
         let mut more: BTreeMap<(Date, FactKind), (Vec<u8>, bool)> = BTreeMap::new();
-        let names = &mut self.now.names;
+        let names = &mut self.current.names;
         for fact in facts {
             let (bytes, retractions) = more.entry((fact.day, fact.kind)).or_default();
             record::pack(
@@ -128,28 +136,29 @@ impl Store {
             *retractions |= fact.retracts;
         }
         for ((day, kind), (bytes, _)) in &more {
-            let (path, held) = (path_of(&self.now.folder, *day, *kind), self.now.shelf(*day, *kind).bytes);
-            if held == 0 {
+            let (path, length) =
+                (path_of(&self.current.folder, *day, *kind), self.current.file_meta(*day, *kind).bytes);
+            if length == 0 {
                 path.parent().map(make).transpose()?;
             }
             let file = File::options().write(true).create(true).truncate(false).open(&path)?;
-            file.write_all_at(bytes, held)?;
+            file.write_all_at(bytes, length)?;
             self.unsaved.insert(path);
         }
         for ((day, kind), (bytes, retractions)) in more {
-            let day = Arc::make_mut(&mut self.now.days).entry(day).or_default();
-            let shelf = &mut Arc::make_mut(day)[kind as usize];
-            shelf.bytes += bytes.len() as u64;
-            shelf.checksum = crc32c::crc32c_append(shelf.checksum, &bytes);
-            shelf.retractions |= retractions;
+            let day = Arc::make_mut(&mut self.current.days).entry(day).or_default();
+            let meta = &mut Arc::make_mut(day)[kind as usize];
+            meta.bytes += bytes.len() as u64;
+            meta.checksum = crc32c::crc32c_append(meta.checksum, &bytes);
+            meta.retractions |= retractions;
         }
-        self.now.place = place;
+        self.current.place = place;
         Ok(())
     }
 
     /// Makes the current contents durable against a crash or power loss.
     pub fn save(&mut self) -> Result<(), Error> {
-        if self.saved == self.now.place {
+        if self.saved == self.current.place {
             return Ok(());
         }
         let months: BTreeSet<&Path> = self.unsaved.iter().filter_map(|path| path.parent()).collect();
@@ -157,13 +166,13 @@ impl Store {
             File::open(path)?.sync_all()?;
         }
         self.unsaved.clear();
-        let View { place, names, days, folder, .. } = &self.now;
+        let View { place, names, days, folder, .. } = &self.current;
         let state = State { place: *place, names: names.list.clone(), days: days.as_ref().clone() };
         let body = bincode::serialize(&state).map_err(|error| Error::File(error.to_string()))?;
         let next = folder.join("state.next");
         let mut file = File::create(&next)?;
         file.write_all(
-            &[&FORM.to_le_bytes(), &crc32c::crc32c(&body).to_le_bytes(), body.as_slice()].concat(),
+            &[&FORMAT_VERSION.to_le_bytes(), &crc32c::crc32c(&body).to_le_bytes(), body.as_slice()].concat(),
         )?;
         file.sync_all()?;
         fs::rename(next, folder.join(STATE))?;
@@ -172,7 +181,7 @@ impl Store {
     }
 }
 
-fn state_of(bytes: &[u8]) -> Option<State> {
-    let (checksum, body) = bytes.strip_prefix(&FORM.to_le_bytes())?.split_first_chunk()?;
+fn decode_state(bytes: &[u8]) -> Option<State> {
+    let (checksum, body) = bytes.strip_prefix(&FORMAT_VERSION.to_le_bytes())?.split_first_chunk()?;
     (u32::from_le_bytes(*checksum) == crc32c::crc32c(body)).then(|| bincode::deserialize(body).ok())?
 }

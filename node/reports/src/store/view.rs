@@ -1,7 +1,7 @@
 //! Read access to a snapshot of the fact store.
 
 use super::{
-    Day, Place, Shelf, path_of,
+    Day, FileMeta, JournalPosition, path_of,
     record::{self, Names, Record},
 };
 use crate::{Error, Fact, FactKind, Period};
@@ -22,7 +22,7 @@ use std::{
 #[derive(Debug, Clone)]
 pub struct View {
     pub(super) folder: Arc<Path>,
-    pub(super) place: Place,
+    pub(super) place: JournalPosition,
     pub(crate) names: Arc<Names>,
     pub(super) days: Arc<BTreeMap<Date, Arc<Day>>>,
     pub(super) damaged: Arc<AtomicBool>,
@@ -32,15 +32,15 @@ pub struct View {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Difference {
     pub day: Date,
-    pub only_kept: u64,
-    pub only_given: u64,
+    pub only_stored: u64,
+    pub only_derived: u64,
 }
 
 impl View {
     pub(super) fn empty(folder: &Path) -> Self {
         Self {
             folder: folder.into(),
-            place: Place::default(),
+            place: JournalPosition::default(),
             names: Arc::default(),
             days: Arc::default(),
             damaged: Arc::default(),
@@ -59,11 +59,11 @@ impl View {
     }
 
     /// Returns true if any fact mentions this office, service, officer or authority.
-    pub fn knows(&self, name: &str) -> bool {
+    pub fn mentions(&self, name: &str) -> bool {
         self.names.find(name).is_some()
     }
 
-    pub(super) fn shelf(&self, day: Date, kind: FactKind) -> Shelf {
+    pub(super) fn file_meta(&self, day: Date, kind: FactKind) -> FileMeta {
         self.days.get(&day).map(|day| day[kind as usize]).unwrap_or_default()
     }
 
@@ -74,17 +74,17 @@ impl View {
 
     /// Reads the file for a day and kind into `bytes` and verifies its checksum. On corruption, flags the
     /// store as damaged.
-    fn read(&self, day: Date, kind: FactKind, bytes: &mut Vec<u8>) -> Result<Shelf, Error> {
-        let shelf = self.shelf(day, kind);
+    fn read(&self, day: Date, kind: FactKind, bytes: &mut Vec<u8>) -> Result<FileMeta, Error> {
+        let file_meta = self.file_meta(day, kind);
         bytes.clear();
-        if shelf.bytes == 0 {
-            return Ok(shelf);
+        if file_meta.bytes == 0 {
+            return Ok(file_meta);
         }
         let path = path_of(&self.folder, day, kind);
-        bytes.reserve(usize::try_from(shelf.bytes).unwrap_or(0));
-        let fault = match File::open(&path).and_then(|file| file.take(shelf.bytes).read_to_end(bytes)) {
-            Ok(read) if read as u64 == shelf.bytes && crc32c::crc32c(bytes) == shelf.checksum => {
-                return Ok(shelf);
+        bytes.reserve(usize::try_from(file_meta.bytes).unwrap_or(0));
+        let fault = match File::open(&path).and_then(|file| file.take(file_meta.bytes).read_to_end(bytes)) {
+            Ok(read) if read as u64 == file_meta.bytes && crc32c::crc32c(bytes) == file_meta.checksum => {
+                return Ok(file_meta);
             }
             Ok(_) => "its checksum is wrong".to_owned(),
             // A missing file or EIO means damage. Other errors, such as too many open files, say nothing
@@ -110,15 +110,15 @@ impl View {
         if !self.read(day, kind, bytes)?.retractions {
             return record::records(bytes).try_for_each(each);
         }
-        let (mut last, mut gone) = (HashMap::new(), HashSet::new());
+        let (mut last, mut retracted) = (HashMap::new(), HashSet::new());
         for (place, record) in record::records(bytes).enumerate() {
             if record.retracts() {
-                gone.extend(last.remove(record.subject));
+                retracted.extend(last.remove(record.subject));
             } else {
                 last.insert(record.subject, place);
             }
         }
-        let mut left = record::records(bytes).enumerate().filter(|(place, _)| !gone.contains(place));
+        let mut left = record::records(bytes).enumerate().filter(|(place, _)| !retracted.contains(place));
         left.try_for_each(|(_, record)| each(record))
     }
 
@@ -152,16 +152,16 @@ impl View {
         Ok(facts)
     }
 
-    /// Compares the stored facts of a period and a range of journal indexes with the facts `given`, which
+    /// Compares the stored facts of a period and a range of journal indexes with the facts `derived`, which
     /// were derived from that range again. Any difference flags the store as damaged.
     pub fn compare(
         &self,
         period: Period,
-        stretch: &RangeInclusive<u64>,
-        given: &[Fact],
+        indexes: &RangeInclusive<u64>,
+        derived: &[Fact],
     ) -> Result<Vec<Difference>, Error> {
         let mut packed: BTreeMap<(Date, FactKind), Vec<u8>> = BTreeMap::new();
-        for fact in given.iter().filter(|fact| period.holds(fact.day)) {
+        for fact in derived.iter().filter(|fact| period.contains(fact.day)) {
             let bytes = packed.entry((fact.day, fact.kind)).or_default();
             record::pack(fact, |text| self.names.find(text).unwrap_or(u32::MAX), bytes);
         }
@@ -169,8 +169,8 @@ impl View {
             FactKind::ALL.into_iter().for_each(|kind| _ = packed.entry((day, kind)).or_default());
         }
         let (mut found, mut bytes) = (BTreeMap::new(), Vec::new());
-        for ((day, kind), given) in &packed {
-            let same = Difference { day: *day, only_kept: 0, only_given: 0 };
+        for ((day, kind), derived) in &packed {
+            let same = Difference { day: *day, only_stored: 0, only_derived: 0 };
             match self.read(*day, *kind, &mut bytes) {
                 Err(Error::Damaged(_)) => {
                     bytes.clear();
@@ -179,12 +179,12 @@ impl View {
                 other => _ = other?,
             }
             let mut surplus: HashMap<Record<'_>, i64, ahash::RandomState> = HashMap::default();
-            let kept = record::records(&bytes).filter(|record| stretch.contains(&record.index()));
-            kept.for_each(|record| *surplus.entry(record).or_default() += 1);
-            record::records(given).for_each(|record| *surplus.entry(record).or_default() -= 1);
+            let stored = record::records(&bytes).filter(|record| indexes.contains(&record.index()));
+            stored.for_each(|record| *surplus.entry(record).or_default() += 1);
+            record::records(derived).for_each(|record| *surplus.entry(record).or_default() -= 1);
             for more in surplus.into_values().filter(|more| *more != 0) {
                 let of = found.entry(*day).or_insert(same);
-                *if more > 0 { &mut of.only_kept } else { &mut of.only_given } += more.unsigned_abs();
+                *if more > 0 { &mut of.only_stored } else { &mut of.only_derived } += more.unsigned_abs();
             }
         }
         self.damaged.fetch_or(!found.is_empty(), Ordering::Relaxed);

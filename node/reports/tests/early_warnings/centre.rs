@@ -15,8 +15,8 @@ use okno_domain::{
 };
 use okno_reports::{
     Error, Fact,
-    early_warnings::{Days, Hall, Sign, Watch},
-    extract::{Entry, Extractor, Past},
+    early_warnings::{Detector, EarlyWarning, Hall, WorkingTime},
+    extract::{Entry, Extractor, JournalHistory},
 };
 use std::{collections::BTreeMap, path::Path};
 use uuid::Uuid;
@@ -28,7 +28,7 @@ pub const OFFICERS: [&str; 6] = ["lipova", "klenova", "dubov", "ivina", "grabov"
 pub const HOURS: (i8, i8) = (9, 18);
 
 /// The context in which commands are decided, and the facts extracted from their events.
-pub struct Around {
+pub struct Environment {
     pub now_ms: i64,
     pub catalogue: Catalogue,
     pub directory: Directory,
@@ -39,16 +39,16 @@ pub struct Around {
 
 /// A journal history that must never be read. The extractor sees every case from its start, and there are too
 /// few cases for any to be evicted.
-struct NoPast;
+struct NoHistory;
 
-impl Past for NoPast {
+impl JournalHistory for NoHistory {
     fn replay(&self, entity: &EntityRef, before: u64, _: &mut dyn FnMut(Entry<'_>)) -> Result<(), Error> {
         assert!(before <= 1, "the past of {entity} is asked for");
         Ok(())
     }
 }
 
-impl Around {
+impl Environment {
     /// Decides a command, applies its events to the entity, and extracts their facts.
     fn commit<E: Registered>(
         &mut self,
@@ -80,13 +80,13 @@ impl Around {
         let events: Vec<AnyEvent> = decision.events.into_iter().map(E::event_into).collect();
         let entry =
             Entry { index: self.commits, time_ms: self.now_ms, delay_ms: 0, entity: &this, events: &events };
-        self.extractor.take(entry, &NoPast, &mut self.facts).unwrap();
+        self.extractor.process(entry, &NoHistory, &mut self.facts).unwrap();
         decision.reply
     }
 }
 
 pub struct Centre {
-    pub around: Around,
+    pub env: Environment,
     pub queue: Queue,
     /// The open cases. A case is removed when it is ready for issue or withdrawn.
     pub cases: BTreeMap<String, Case>,
@@ -107,12 +107,12 @@ impl Centre {
     /// Creates an office with the built-in catalogue and one window per officer.
     pub fn new() -> Self {
         let directory = Directory::empty(directory::ENTITY_ID);
-        let mut around = Around {
+        let mut env = Environment {
             now_ms: 0,
             catalogue: shipped(),
             directory,
             commits: 0,
-            extractor: Extractor::new(&NoPast, 0).unwrap(),
+            extractor: Extractor::new(&NoHistory, 0).unwrap(),
             facts: Vec::new(),
         };
         let office = directory::Office {
@@ -133,15 +133,15 @@ impl Centre {
             commands.extend([directory::Command::PutWindow(window), directory::Command::PutPerson(person)]);
         }
         for command in commands {
-            let mut directory = around.directory.clone();
-            around.commit(&mut directory, directory::ENTITY_ID, "admin", &command);
-            around.directory = directory;
+            let mut directory = env.directory.clone();
+            env.commit(&mut directory, directory::ENTITY_ID, "admin", &command);
+            env.directory = directory;
         }
-        Self { around, queue: Queue::empty(OFFICE), cases: BTreeMap::new() }
+        Self { env, queue: Queue::empty(OFFICE), cases: BTreeMap::new() }
     }
 
     pub fn works(&self, day: Date) -> bool {
-        self.around.catalogue.is_working_day(day, "").unwrap()
+        self.env.catalogue.is_working_day(day, "").unwrap()
     }
 
     /// Runs a queue command at the given officer's window.
@@ -150,11 +150,11 @@ impl Centre {
         officer: usize,
         command: impl FnOnce(String) -> queue::Command,
     ) -> queue::Reply {
-        self.around.commit(&mut self.queue, OFFICE, OFFICERS[officer], &command(format!("{}", officer + 1)))
+        self.env.commit(&mut self.queue, OFFICE, OFFICERS[officer], &command(format!("{}", officer + 1)))
     }
 
     pub fn open(&mut self, officer: usize, service: &str) -> String {
-        let id = Uuid::from_u128(self.around.commits.into()).to_string();
+        let id = Uuid::from_u128(self.env.commits.into()).to_string();
         let name = PersonName {
             last_name: "Образцов".into(),
             first_name: "Пётр".into(),
@@ -191,26 +191,26 @@ impl Centre {
 
     fn give(&mut self, id: &str, officer: usize, command: &case::Command) {
         let case = self.cases.get_mut(id).unwrap();
-        self.around.commit(case, id, OFFICERS[officer], command);
+        self.env.commit(case, id, OFFICERS[officer], command);
         if matches!(case.state(), State::ReadyForIssue | State::Withdrawn) {
             self.cases.remove(id);
         }
     }
 
     pub fn hall(&self) -> Hall {
-        let now_ms = self.around.now_ms;
+        let now_ms = self.env.now_ms;
         let closes_ms = local_hour_ms(local_date(now_ms, OFFSET_MINUTES), HOURS.1, OFFSET_MINUTES);
-        Hall::of(&self.queue, &self.around.directory, now_ms, closes_ms)
+        Hall::of(&self.queue, &self.env.directory, now_ms, closes_ms)
     }
 
     /// Returns all early warnings except the queue warning.
-    pub fn signs(&self) -> Vec<Sign> {
-        let days = Days::new(self.around.now_ms, OFFSET_MINUTES, |day| self.works(day));
-        let mut watch = Watch::new(days, &self.around.catalogue, &self.around.directory);
-        let period = watch.period();
-        let first = self.around.facts.partition_point(|fact| fact.day < period.from);
-        self.around.facts[first..].iter().for_each(|fact| watch.fact(fact));
-        self.cases.values().for_each(|case| watch.case(case));
-        watch.signs()
+    pub fn warnings(&self) -> Vec<EarlyWarning> {
+        let days = WorkingTime::new(self.env.now_ms, OFFSET_MINUTES, |day| self.works(day));
+        let mut detector = Detector::new(days, &self.env.catalogue, &self.env.directory);
+        let period = detector.period();
+        let first = self.env.facts.partition_point(|fact| fact.day < period.from);
+        self.env.facts[first..].iter().for_each(|fact| detector.fact(fact));
+        self.cases.values().for_each(|case| detector.case(case));
+        detector.warnings()
     }
 }

@@ -16,8 +16,8 @@ mod weeks;
 use centre::Centre;
 use jiff::civil::{Date, date};
 use okno_domain::time::{MINUTE_MS, plus_days};
-use okno_reports::early_warnings::{Hall, Kind, Sign, Visitor, Window};
-use weeks::{Trouble, Weeks};
+use okno_reports::early_warnings::{EarlyWarning, Hall, Visitor, WarningKind, Window};
+use weeks::{Incident, Weeks};
 
 fn times() -> u64 {
     std::env::var("OKNO_SIGNS_TIMES").map_or(1, |times| times.parse().expect("a number"))
@@ -31,10 +31,10 @@ fn beginning(seed: u64) -> Date {
 
 /// Starts an incident after several quiet weeks. Returns the first warning of the given kind, with the
 /// working day (from 1) on which it appeared.
-fn first_sign(seed: u64, trouble: Trouble, kind: Kind) -> (Weeks, Option<(u32, Sign)>) {
+fn first_warning(seed: u64, incident: Incident, kind: WarningKind) -> (Weeks, Option<(u32, EarlyWarning)>) {
     let mut weeks = Weeks::after_quiet_ones(seed, beginning(seed));
-    let found =
-        (1..=5).find_map(|day| Some((day, weeks.day(trouble).into_iter().find(|sign| sign.kind == kind)?)));
+    let found = (1..=5)
+        .find_map(|day| Some((day, weeks.day(incident).into_iter().find(|warning| warning.kind == kind)?)));
     (weeks, found)
 }
 
@@ -44,37 +44,37 @@ fn ten_quiet_days_raise_no_sign() {
     let mut weeks = Weeks::after_quiet_ones(1, date(2025, 10, 22));
     let mut centre = Centre::new();
     // Skip days on which a wait exceeds the target by chance, since they are not quiet.
-    let halls = (0..).map(|seed| hall::play(&mut centre, seed, hall::Trouble::None));
+    let halls = (0..).map(|seed| hall::simulate(&mut centre, seed, hall::Incident::None));
     for hall in halls.filter(|day| day.passed.is_empty()).take(10) {
-        assert_eq!(weeks.day(Trouble::None), [], "{}", weeks.today);
-        assert_eq!(hall.sign, None);
+        assert_eq!(weeks.day(Incident::None), [], "{}", weeks.today);
+        assert_eq!(hall.warning, None);
     }
-    assert!(weeks.today > date(2026, 1, 12) && weeks.centre.around.facts.len() > 5_000);
+    assert!(weeks.today > date(2026, 1, 12) && weeks.centre.env.facts.len() > 5_000);
 }
 
 #[test]
 fn a_queue_is_told_of_before_it_passes_the_norm() {
     let mut centre = Centre::new();
-    for trouble in [hall::Trouble::Rush, hall::Trouble::WindowsClose] {
-        let days = (0..20 * times()).map(|seed| hall::play(&mut centre, seed, trouble));
+    for incident in [hall::Incident::Rush, hall::Incident::WindowsClose] {
+        let days = (0..20 * times()).map(|seed| hall::simulate(&mut centre, seed, incident));
         // The lead time in minutes from the warning to the first excessive wait, on days when the incident
         // caused a queue.
         let mut ahead = Vec::new();
-        for day in days.filter(|day| day.passed.len() >= 5 && day.passed[0] >= hall::TROUBLE_AT) {
+        for day in days.filter(|day| day.passed.len() >= 5 && day.passed[0] >= hall::INCIDENT_AT) {
             if ahead.is_empty() {
-                let (_, sign) = day.sign.as_ref().expect("a sign");
-                println!("{}. {}", sign.title.ru, sign.grounds.ru);
+                let (_, warning) = day.warning.as_ref().expect("a sign");
+                println!("{}. {}", warning.title.ru, warning.evidence.ru);
                 assert!(
-                    sign.title.ru.starts_with("Очередь превысит норму в 15 мин примерно через"),
-                    "{sign:?}"
+                    warning.title.ru.starts_with("Очередь превысит норму в 15 мин примерно через"),
+                    "{warning:?}"
                 );
             }
-            ahead.push(day.sign.map_or(i64::MIN, |(minute, _)| day.passed[0] - minute));
+            ahead.push(day.warning.map_or(i64::MIN, |(minute, _)| day.passed[0] - minute));
         }
         ahead.sort_unstable();
         let (before, median) = (ahead.iter().filter(|minutes| **minutes > 0).count(), ahead[ahead.len() / 2]);
         println!(
-            "{trouble:?}: told before the norm on {before} of {} days, {median} min before in the middle",
+            "{incident:?}: told before the norm on {before} of {} days, {median} min before in the middle",
             ahead.len()
         );
         assert!(ahead.len() >= 10 && before * 10 >= ahead.len() * 9 && median >= 10, "{ahead:?}");
@@ -99,69 +99,75 @@ fn a_few_visitors_at_once_are_no_queue_but_a_group_without_a_window_is() {
         came: three,
         services_ms: (5..15).map(|minutes| minutes * MINUTE_MS).collect(),
     };
-    assert_eq!(hall.sign(), None);
-    assert!(Hall { windows: vec![window("Б"); 9], ..hall }.sign().is_some());
+    assert_eq!(hall.warning(), None);
+    assert!(Hall { windows: vec![window("Б"); 9], ..hall }.warning().is_some());
 }
 
 #[test]
 fn deadlines_are_told_of_while_they_can_be_kept() {
-    let (weeks, found) = first_sign(2, Trouble::ResultsStall, Kind::Deadlines);
-    let (day, sign) = found.expect("a sign");
-    println!("day {day}: {}. {}", sign.title.ru, sign.grounds.ru);
-    assert!(day <= 2 && sign.subject == "rosreestr" && sign.title.ru.contains("Росреестр"), "{day} {sign:?}");
-    assert!(sign.cases_total > 20 && sign.cases.iter().all(|case| case.day >= weeks.today), "{sign:?}");
-    assert!(sign.grounds.ru.contains(&format!("включительно: {}.", sign.cases_total)));
+    let (weeks, found) = first_warning(2, Incident::ResultsStall, WarningKind::Deadlines);
+    let (day, warning) = found.expect("a sign");
+    println!("day {day}: {}. {}", warning.title.ru, warning.evidence.ru);
+    assert!(
+        day <= 2 && warning.subject == "rosreestr" && warning.title.ru.contains("Росреестр"),
+        "{day} {warning:?}"
+    );
+    assert!(
+        warning.cases_total > 20 && warning.cases.iter().all(|case| case.day >= weeks.today),
+        "{warning:?}"
+    );
+    assert!(warning.evidence.ru.contains(&format!("включительно: {}.", warning.cases_total)));
 }
 
 #[test]
 fn an_authority_that_stops_answering_is_told_of_without_a_single_slow_answer() {
-    let (weeks, found) = first_sign(3, Trouble::AnswersStop, Kind::Authority);
-    let (day, sign) = found.expect("a sign");
-    println!("day {day}: {}. {}", sign.title.ru, sign.grounds.ru);
-    assert!(day <= 2 && sign.subject == "fns", "{day} {sign:?}");
+    let (weeks, found) = first_warning(3, Incident::AnswersStop, WarningKind::Authority);
+    let (day, warning) = found.expect("a sign");
+    println!("day {day}: {}. {}", warning.title.ru, warning.evidence.ru);
+    assert!(day <= 2 && warning.subject == "fns", "{day} {warning:?}");
     let unanswered = |id: &String| weeks.centre.cases[id].head().requests_open == 1;
-    assert!(sign.cases.iter().filter(|cited| unanswered(&cited.case)).count() >= 5, "{sign:?}");
+    assert!(warning.cases.iter().filter(|cited| unanswered(&cited.case)).count() >= 5, "{warning:?}");
 }
 
 #[test]
 fn refusals_that_rise_are_told_of_on_their_day() {
-    let (weeks, found) = first_sign(4, Trouble::Refusals, Kind::Refusals);
-    let (day, sign) = found.expect("a sign");
-    println!("day {day}: {}. {}", sign.title.ru, sign.grounds.ru);
-    assert!(day == 1 && sign.subject == "rosreestr.rights", "{day} {sign:?}");
+    let (weeks, found) = first_warning(4, Incident::Refusals, WarningKind::Refusals);
+    let (day, warning) = found.expect("a sign");
+    println!("day {day}: {}. {}", warning.title.ru, warning.evidence.ru);
+    assert!(day == 1 && warning.subject == "rosreestr.rights", "{day} {warning:?}");
     let refused = |id: &String| {
-        weeks.centre.around.facts.iter().any(|fact| fact.subject == *id && fact.outcome == "refusal")
+        weeks.centre.env.facts.iter().any(|fact| fact.subject == *id && fact.outcome == "refusal")
     };
-    assert!(sign.cases.iter().all(|cited| refused(&cited.case)));
-    assert!(sign.grounds.ru.contains(&format!("отказом закончились {} из", sign.cases_total)));
+    assert!(warning.cases.iter().all(|cited| refused(&cited.case)));
+    assert!(warning.evidence.ru.contains(&format!("отказом закончились {} из", warning.cases_total)));
 }
 
 #[test]
 fn an_officer_who_leaves_drafts_open_is_named() {
-    let (day, sign) = first_sign(5, Trouble::Drafts, Kind::Drafts).1.expect("a sign");
-    println!("day {day}: {}. {}", sign.title.ru, sign.grounds.ru);
+    let (day, warning) = first_warning(5, Incident::Drafts, WarningKind::Drafts).1.expect("a sign");
+    println!("day {day}: {}. {}", warning.title.ru, warning.evidence.ru);
     assert!(
-        day <= 2 && sign.subject == centre::OFFICERS[1] && sign.office == centre::OFFICE,
-        "{day} {sign:?}"
+        day <= 2 && warning.subject == centre::OFFICERS[1] && warning.office == centre::OFFICE,
+        "{day} {warning:?}"
     );
-    assert!(sign.title.ru.starts_with("Специалист 2: ") && sign.cases_total >= 6, "{sign:?}");
+    assert!(warning.title.ru.starts_with("Специалист 2: ") && warning.cases_total >= 6, "{warning:?}");
 }
 
 #[test]
 fn troubles_are_found_whatever_the_seed() {
     let troubles = [
-        (Trouble::ResultsStall, Kind::Deadlines),
-        (Trouble::AnswersStop, Kind::Authority),
-        (Trouble::Refusals, Kind::Refusals),
-        (Trouble::Drafts, Kind::Drafts),
+        (Incident::ResultsStall, WarningKind::Deadlines),
+        (Incident::AnswersStop, WarningKind::Authority),
+        (Incident::Refusals, WarningKind::Refusals),
+        (Incident::Drafts, WarningKind::Drafts),
     ];
-    for (trouble, kind) in troubles {
+    for (incident, kind) in troubles {
         let mut on_day = [0; 6];
         for seed in 200..200 + times() {
-            on_day[first_sign(seed, trouble, kind).1.map_or(0, |(day, _)| day as usize)] += 1;
+            on_day[first_warning(seed, incident, kind).1.map_or(0, |(day, _)| day as usize)] += 1;
         }
-        println!("{trouble:?}: found on days 1 to 5 {:?}, not found {}", &on_day[1..], on_day[0]);
-        assert_eq!(on_day[0], 0, "{trouble:?}");
+        println!("{incident:?}: found on days 1 to 5 {:?}, not found {}", &on_day[1..], on_day[0]);
+        assert_eq!(on_day[0], 0, "{incident:?}");
     }
 }
 
@@ -171,7 +177,7 @@ fn false_signs_of_cases_are_rare() {
     let mut wrong = Vec::new();
     for seed in 100..100 + times() {
         let mut weeks = Weeks::after_quiet_ones(seed, beginning(seed));
-        wrong.extend((0..50).filter_map(|_| Some(weeks.day(Trouble::None).first()?.kind)));
+        wrong.extend((0..50).filter_map(|_| Some(weeks.day(Incident::None).first()?.kind)));
     }
     println!("{days} quiet days of cases: false signs {wrong:?}");
     assert!(wrong.len() as u64 * 50 <= days, "{wrong:?}");
@@ -184,9 +190,9 @@ fn false_signs_of_queues_are_rare() {
     let mut centre = Centre::new();
     let (mut right, mut wrong, mut queues) = (0, 0, 0);
     for seed in 1_000..1_000 + days {
-        let day = hall::play(&mut centre, seed, hall::Trouble::None);
+        let day = hall::simulate(&mut centre, seed, hall::Incident::None);
         queues += usize::from(day.passed.len() >= 3);
-        match day.sign {
+        match day.warning {
             Some((at, _)) if day.passed.iter().any(|minute| (at - 15..=at + 60).contains(minute)) => {
                 right += 1
             }

@@ -7,14 +7,14 @@
 
 use super::{
     centre::{Centre, HOURS, OFFICERS, OFFSET_MINUTES},
-    random::Luck,
+    random::Distributions,
 };
 use jiff::civil::{Date, Weekday};
 use okno_domain::{
     case::Step,
     time::{HOUR_MS, local_hour_ms, plus_days},
 };
-use okno_reports::early_warnings::{Sign, statistics::Dice};
+use okno_reports::early_warnings::{EarlyWarning, statistics::Rng};
 use std::collections::BTreeMap;
 
 /// For each service: its code, cases per day, time limit in working days, and share of refusals.
@@ -27,10 +27,10 @@ const SERVICES: [(&str, f64, f64, f64); 3] = [
 const DAY: f64 = (HOURS.1 - HOURS.0) as f64;
 /// The couriers' arrival times, in hours from opening.
 const COURIERS: [f64; 2] = [2.0, 6.5];
-const LOOKS: [f64; 5] = [0.5, 2.5, 4.5, 6.5, 8.5];
+const CHECK_TIMES: [f64; 5] = [0.5, 2.5, 4.5, 6.5, 8.5];
 
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Trouble {
+pub enum Incident {
     None,
     /// Nine in ten of the results due from `rosreestr` do not arrive.
     ResultsStall,
@@ -42,22 +42,22 @@ pub enum Trouble {
     Drafts,
 }
 
-enum Deed {
+enum SimEvent {
     Come(usize),
     Accept(String, usize),
     Answer(String),
     Result(String),
-    Look,
+    Check,
 }
 
 pub struct Weeks {
     pub centre: Centre,
     pub today: Date,
-    dice: Dice,
+    rng: Rng,
     /// The working hours simulated before today.
     hours: f64,
     /// The scheduled events, keyed by working second and then by the order of scheduling.
-    planned: BTreeMap<(u64, u64), Deed>,
+    planned: BTreeMap<(u64, u64), SimEvent>,
     plans: u64,
 }
 
@@ -67,62 +67,63 @@ impl Weeks {
         let mut weeks = Self {
             centre: Centre::new(),
             today: from,
-            dice: Dice(seed),
+            rng: Rng(seed),
             hours: 0.0,
             planned: BTreeMap::new(),
             plans: 0,
         };
         while weeks.today < plus_days(from, 63) {
-            weeks.work(Trouble::None, &[]);
+            weeks.work(Incident::None, &[]);
         }
         weeks
     }
 
     /// Simulates the next working day and returns the warnings seen on it.
-    pub fn day(&mut self, trouble: Trouble) -> Vec<Sign> {
-        self.work(trouble, &LOOKS)
+    pub fn day(&mut self, incident: Incident) -> Vec<EarlyWarning> {
+        self.work(incident, &CHECK_TIMES)
     }
 
-    fn plan(&mut self, hours: f64, deed: Deed) {
+    fn plan(&mut self, hours: f64, event: SimEvent) {
         self.plans += 1;
-        self.planned.insert(((hours * 3_600.0) as u64, self.plans), deed);
+        self.planned.insert(((hours * 3_600.0) as u64, self.plans), event);
     }
 
     fn by_courier(&mut self, hours: f64, case: String) {
         let day = (hours / DAY).floor() * DAY;
         let rounds = [day + COURIERS[0], day + COURIERS[1], day + DAY + COURIERS[0]];
-        self.plan(rounds.into_iter().find(|round| *round > hours).unwrap(), Deed::Result(case));
+        self.plan(rounds.into_iter().find(|round| *round > hours).unwrap(), SimEvent::Result(case));
     }
 
-    fn work(&mut self, trouble: Trouble, looks: &[f64]) -> Vec<Sign> {
+    fn work(&mut self, incident: Incident, check_times: &[f64]) -> Vec<EarlyWarning> {
         self.today =
             (1..).map(|days| plus_days(self.today, days)).find(|day| self.centre.works(*day)).unwrap();
-        let busy = self.dice.around(if self.today.weekday() == Weekday::Monday { 1.25 } else { 0.95 }, 0.15);
+        let busy =
+            self.rng.log_normal(if self.today.weekday() == Weekday::Monday { 1.25 } else { 0.95 }, 0.15);
         // An authority has fast and slow days, so its answers are not independent.
-        let slow = self.dice.around(1.0, 0.2);
+        let slow = self.rng.log_normal(1.0, 0.2);
         for (service, (_, a_day, ..)) in SERVICES.into_iter().enumerate() {
-            let mut hour = self.dice.gap(DAY / a_day / busy);
+            let mut hour = self.rng.exponential(DAY / a_day / busy);
             while hour < DAY {
-                self.plan(self.hours + hour, Deed::Come(service));
-                hour += self.dice.gap(DAY / a_day / busy);
+                self.plan(self.hours + hour, SimEvent::Come(service));
+                hour += self.rng.exponential(DAY / a_day / busy);
             }
         }
-        looks.iter().for_each(|hour| self.plan(self.hours + hour, Deed::Look));
+        check_times.iter().for_each(|hour| self.plan(self.hours + hour, SimEvent::Check));
         let mut seen = Vec::new();
         let end = ((self.hours + DAY) * 3_600.0) as u64;
         while let Some(next) = self.planned.first_entry().filter(|next| next.key().0 < end) {
-            let ((second, _), deed) = next.remove_entry();
+            let ((second, _), event) = next.remove_entry();
             let now = second as f64 / 3_600.0;
-            self.centre.around.now_ms = local_hour_ms(self.today, HOURS.0, OFFSET_MINUTES)
+            self.centre.env.now_ms = local_hour_ms(self.today, HOURS.0, OFFSET_MINUTES)
                 + ((now - self.hours) * HOUR_MS as f64) as i64;
-            match deed {
-                Deed::Look => seen.extend(self.centre.signs()),
-                Deed::Come(service) => self.come(now, service, trouble),
-                Deed::Accept(case, officer) => self.accept(now, case, officer, slow),
-                Deed::Answer(case) if trouble == Trouble::AnswersStop => {
-                    self.plan(now + DAY, Deed::Answer(case))
+            match event {
+                SimEvent::Check => seen.extend(self.centre.warnings()),
+                SimEvent::Come(service) => self.come(now, service, incident),
+                SimEvent::Accept(case, officer) => self.accept(now, case, officer, slow),
+                SimEvent::Answer(case) if incident == Incident::AnswersStop => {
+                    self.plan(now + DAY, SimEvent::Answer(case))
                 }
-                Deed::Answer(case) => {
+                SimEvent::Answer(case) => {
                     self.centre.step(
                         &case,
                         0,
@@ -130,7 +131,7 @@ impl Weeks {
                     );
                     self.send(now, case);
                 }
-                Deed::Result(case) => self.result(now, case, trouble),
+                SimEvent::Result(case) => self.result(now, case, incident),
             }
         }
         self.hours += DAY;
@@ -141,22 +142,22 @@ impl Weeks {
         SERVICES.into_iter().find(|(code, ..)| *code == self.centre.cases[case].head().service).unwrap()
     }
 
-    fn come(&mut self, now: f64, service: usize, trouble: Trouble) {
-        let officer = self.dice.between(0.0, OFFICERS.len() as f64) as usize;
+    fn come(&mut self, now: f64, service: usize, incident: Incident) {
+        let officer = self.rng.between(0.0, OFFICERS.len() as f64) as usize;
         let case = self.centre.open(officer, SERVICES[service].0);
-        let hours = if self.dice.happens(1.0 / 30.0) {
-            self.dice.around(DAY, 0.8)
+        let hours = if self.rng.happens(1.0 / 30.0) {
+            self.rng.log_normal(DAY, 0.8)
         } else {
-            self.dice.around(0.15, 0.5)
+            self.rng.log_normal(0.15, 0.5)
         };
-        if trouble != Trouble::Drafts || officer != 1 {
-            self.plan(now + hours, Deed::Accept(case, officer));
+        if incident != Incident::Drafts || officer != 1 {
+            self.plan(now + hours, SimEvent::Accept(case, officer));
         }
     }
 
     fn accept(&mut self, now: f64, case: String, officer: usize, slow: f64) {
         self.centre.step(&case, officer, Step::Accept);
-        if self.dice.happens(0.5) {
+        if self.rng.happens(0.5) {
             return self.send(now, case);
         }
         self.centre.step(
@@ -164,25 +165,25 @@ impl Weeks {
             officer,
             Step::RequestInteragency { authority: "fns".into(), subject: "сведения".into() },
         );
-        let hours = self.dice.around(2.5 * slow, 0.8);
-        self.plan(now + hours, Deed::Answer(case));
+        let hours = self.rng.log_normal(2.5 * slow, 0.8);
+        self.plan(now + hours, SimEvent::Answer(case));
     }
 
     fn send(&mut self, now: f64, case: String) {
         self.centre.step(&case, 0, Step::SendToAuthority { register_number: "Р-1".into() });
         let term = self.service(&case).2 * DAY;
         let share =
-            if self.dice.happens(0.02) { self.dice.between(1.2, 1.8) } else { self.dice.between(0.6, 1.05) };
+            if self.rng.happens(0.02) { self.rng.between(1.2, 1.8) } else { self.rng.between(0.6, 1.05) };
         self.by_courier(now + term * share, case);
     }
 
-    fn result(&mut self, now: f64, case: String, trouble: Trouble) {
+    fn result(&mut self, now: f64, case: String, incident: Incident) {
         let (service, _, _, refused) = self.service(&case);
-        let hit = |kind| trouble == kind && service == SERVICES[0].0;
-        if hit(Trouble::ResultsStall) && self.dice.happens(0.9) {
+        let hit = |kind| incident == kind && service == SERVICES[0].0;
+        if hit(Incident::ResultsStall) && self.rng.happens(0.9) {
             return self.by_courier(now + 10.0 * DAY, case);
         }
-        let step = if self.dice.happens(if hit(Trouble::Refusals) { 0.6 } else { refused }) {
+        let step = if self.rng.happens(if hit(Incident::Refusals) { 0.6 } else { refused }) {
             Step::ReceiveRefusal { reason: "нет оснований".into(), reference: "1".into() }
         } else {
             Step::ReceiveResult { reference: "1".into(), note: String::new() }

@@ -12,7 +12,7 @@ mod tiff;
 
 use crate::{
     Content, Kind, Limits, Others, Page, Recognised, Refusal,
-    wire::{self, Answer, Job, Order},
+    wire::{self, Answer, Job, JobRequest},
 };
 use pdf::Composed;
 use std::{
@@ -48,20 +48,20 @@ pub fn serve() -> ExitCode {
         Err(Fault::Refused(refusal)) => (Answer::Refused(refusal), Vec::new()),
         Err(Fault::Io(error)) => (Answer::Failed(error.to_string()), Vec::new()),
     };
-    let say = || -> io::Result<()> {
+    let send = || -> io::Result<()> {
         let mut output = io::stdout().lock();
         serde_json::to_writer(&mut output, &answer)?;
         output.write_all(b"\n")?;
         output.write_all(&bytes)?;
         output.flush()
     };
-    if say().is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    if send().is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
 fn work(input: &mut impl BufRead) -> Result<(Answer, Vec<u8>), Fault> {
     let mut line = String::new();
     input.read_line(&mut line)?;
-    let Order { limits, job } = serde_json::from_str(&line).map_err(io::Error::from)?;
+    let JobRequest { limits, job } = serde_json::from_str(&line).map_err(io::Error::from)?;
     limits::enter(&limits)?;
     sandbox::enter().map_err(io::Error::other)?;
     let made = match job {
@@ -84,7 +84,7 @@ fn recognise(bytes: &[u8], name: &str, others: Others, limits: &Limits) -> Resul
         return Err(Refusal::Empty);
     }
     let is = sniff::content(bytes);
-    if let Some(named) = sniff::promised(name).filter(|named| !sniff::keeps(*named, is)) {
+    if let Some(named) = sniff::by_extension(name).filter(|named| !sniff::is_compatible(*named, is)) {
         return Err(Refusal::Misnamed { named, is });
     }
     let (kind, pages) = match is {

@@ -42,7 +42,7 @@ pub fn open(bytes: &[u8]) -> Result<Document, Refusal> {
         }
         Ok(document) => Ok(document),
         Err(error) if inflates(&error) => Err(Refusal::Inflates),
-        Err(_) if sniff::holds(bytes, b"/Encrypt") => Err(Refusal::Encrypted),
+        Err(_) if sniff::contains(bytes, b"/Encrypt") => Err(Refusal::Encrypted),
         Err(_) => Err(DAMAGED),
     }
 }
@@ -79,7 +79,7 @@ pub fn check(bytes: &[u8], most: u32) -> Result<u32, Refusal> {
     // The parser repairs what it can and would accept a truncated file, so require the end marker.
     let last =
         bytes.iter().rposition(|byte| *byte != 0 && !byte.is_ascii_whitespace()).map_or(0, |at| at + 1);
-    let ends = sniff::holds(&bytes[last.saturating_sub(4_096)..last], b"%%EOF");
+    let ends = sniff::contains(&bytes[last.saturating_sub(4_096)..last], b"%%EOF");
     if pages == 0 || !ends { Err(DAMAGED) } else { Ok(pages) }
 }
 
@@ -138,7 +138,7 @@ impl Composed {
     /// Copies pages with all that they draw: text stays text, and stamps of signatures stay visible.
     pub fn copy(&mut self, source: &Document, pages: &[Page]) -> Result<Vec<ObjectId>, Refusal> {
         let all = source.get_pages();
-        let mut copying = Copying { source, ids: HashMap::new(), waiting: Vec::new() };
+        let mut copier = ObjectCopier { source, ids: HashMap::new(), waiting: Vec::new() };
         let mut made = Vec::new();
         for page in pages {
             let id = all.get(&page.number).ok_or(Refusal::NoSuchPage { pages: all.len() as u32 })?;
@@ -152,7 +152,7 @@ impl Composed {
                             contents.iter().filter_map(|id| source.get_object(*id).ok()?.as_stream().ok());
                         value = used(source, &value, streams.collect())?;
                     }
-                    copying.rename(&mut value, &mut self.document);
+                    copier.remap_ids(&mut value, &mut self.document);
                     copy.set(key, value);
                 }
             }
@@ -162,14 +162,14 @@ impl Composed {
             copy.set("Rotate", (degrees.rem_euclid(360) + i64::from(page.turn) * 90) % 360);
             made.push(self.document.add_object(copy));
         }
-        while let Some((mut object, id)) = copying.waiting.pop() {
+        while let Some((mut object, id)) = copier.waiting.pop() {
             if let Object::Stream(drawing) = &mut object
                 && let Ok(resources) = drawing.dict.get(b"Resources")
             {
                 let resources = used(source, resources, vec![drawing])?;
                 drawing.dict.set("Resources", resources);
             }
-            copying.rename(&mut object, &mut self.document);
+            copier.remap_ids(&mut object, &mut self.document);
             self.document.objects.insert(id, object);
         }
         Ok(made)
@@ -205,14 +205,14 @@ fn used<'a>(
     };
     let lists = ["XObject", "Pattern"]
         .map(|key| (key, all.get_deref(key.as_bytes(), source).and_then(Object::as_dict).ok()));
-    let mut named = HashSet::new();
+    let mut new_id_for = HashSet::new();
     while let Some(stream) = streams.pop() {
         let content = stream.get_plain_content_with_limit(STREAM_BYTES_MAX).map_err(|_| DAMAGED)?;
         // Whatever looks like a name counts, also within a text: nothing that is drawn may be lost.
         for name in content.split(|byte| *byte == b'/').skip(1).map(name_at) {
             let found = lists.iter().filter_map(|(_, list)| list.as_ref()?.get_deref(&name, source).ok());
             let found: Vec<&Object> = found.collect();
-            if !found.is_empty() && named.insert(name) {
+            if !found.is_empty() && new_id_for.insert(name) {
                 // A form XObject without its own resources uses these.
                 let drawings = found.into_iter().filter_map(|object| object.as_stream().ok());
                 streams.extend(drawings.filter(|one| one.dict.has(b"BBox") && !one.dict.has(b"Resources")));
@@ -222,7 +222,7 @@ fn used<'a>(
     let mut kept = all.clone();
     for (key, list) in lists {
         if let Some(mut list) = list.cloned() {
-            list.as_hashmap_mut().retain(|name, _| named.contains(name));
+            list.as_hashmap_mut().retain(|name, _| new_id_for.contains(name));
             kept.set(key, list);
         }
     }
@@ -243,29 +243,29 @@ fn name_at(bytes: &[u8]) -> Vec<u8> {
 }
 
 /// The state of copying objects from one PDF into another, each only once.
-struct Copying<'a> {
+struct ObjectCopier<'a> {
     source: &'a Document,
     ids: HashMap<ObjectId, ObjectId>,
     waiting: Vec<(Object, ObjectId)>,
 }
 
-impl Copying<'_> {
-    fn rename(&mut self, object: &mut Object, target: &mut Document) {
+impl ObjectCopier<'_> {
+    fn remap_ids(&mut self, object: &mut Object, target: &mut Document) {
         match object {
-            Object::Array(items) => items.iter_mut().for_each(|item| self.rename(item, target)),
+            Object::Array(items) => items.iter_mut().for_each(|item| self.remap_ids(item, target)),
             Object::Dictionary(dict) | Object::Stream(Stream { dict, .. }) => {
                 // A form field's other widgets are on other pages, so do not copy them.
                 dict.remove(b"Kids");
-                dict.iter_mut().for_each(|(_, value)| self.rename(value, target));
+                dict.iter_mut().for_each(|(_, value)| self.remap_ids(value, target));
             }
             Object::Reference(id) => {
-                *object = self.named(*id, target).map_or(Object::Null, Object::Reference)
+                *object = self.new_id_for(*id, target).map_or(Object::Null, Object::Reference)
             }
             _ => {}
         }
     }
 
-    fn named(&mut self, id: ObjectId, target: &mut Document) -> Option<ObjectId> {
+    fn new_id_for(&mut self, id: ObjectId, target: &mut Document) -> Option<ObjectId> {
         if let Some(known) = self.ids.get(&id) {
             return Some(*known);
         }

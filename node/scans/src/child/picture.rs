@@ -38,20 +38,20 @@ pub struct Part {
 }
 
 impl Part {
-    /// Wraps encoded image data. `how` is the stream dictionary with the filter and its parameters.
-    pub fn new(pixels: (u32, u32), colours: u8, bits: u8, mut how: Dictionary, data: Vec<u8>) -> Self {
+    /// Wraps encoded image data. `dict` is the stream dictionary with the filter and its parameters.
+    pub fn new(pixels: (u32, u32), colours: u8, bits: u8, mut dict: Dictionary, data: Vec<u8>) -> Self {
         let space = match colours {
             1 => "DeviceGray",
             4 => "DeviceCMYK",
             _ => "DeviceRGB",
         };
-        how.set("Type", "XObject");
-        how.set("Subtype", "Image");
-        how.set("Width", pixels.0);
-        how.set("Height", pixels.1);
-        how.set("ColorSpace", space);
-        how.set("BitsPerComponent", bits);
-        Self { at: (0, 0), pixels, image: Stream::new(how, data) }
+        dict.set("Type", "XObject");
+        dict.set("Subtype", "Image");
+        dict.set("Width", pixels.0);
+        dict.set("Height", pixels.1);
+        dict.set("ColorSpace", space);
+        dict.set("BitsPerComponent", bits);
+        Self { at: (0, 0), pixels, image: Stream::new(dict, data) }
     }
 
     /// Compresses rows of raw samples losslessly.
@@ -94,10 +94,10 @@ pub fn jpeg(bytes: &[u8]) -> Result<Picture, Refusal> {
     let info = decoder.info().ok_or(DAMAGED_JPEG)?;
     let pixels = (info.width.into(), info.height.into());
     let orientation = decoder.exif().and_then(|exif| Orientation::from_exif_chunk(exif));
-    let mut how = dictionary! { "Filter" => "DCTDecode" };
+    let mut dict = dictionary! { "Filter" => "DCTDecode" };
     if info.components == 4 {
         // Adobe stores CMYK values inverted, and other writers follow it.
-        how.set("Decode", [1, 0].repeat(4).into_iter().map(Object::Integer).collect::<Vec<_>>());
+        dict.set("Decode", [1, 0].repeat(4).into_iter().map(Object::Integer).collect::<Vec<_>>());
     }
     let resolution = match bytes.get(6..18) {
         Some(&[b'J', b'F', b'I', b'F', 0, _, _, 1, x0, x1, y0, y1]) => {
@@ -109,7 +109,7 @@ pub fn jpeg(bytes: &[u8]) -> Result<Picture, Refusal> {
         pixels,
         resolution,
         orientation: orientation.map_or(1, Orientation::to_exif),
-        parts: vec![Part::new(pixels, info.components, 8, how, bytes.to_vec())],
+        parts: vec![Part::new(pixels, info.components, 8, dict, bytes.to_vec())],
     })
 }
 

@@ -6,7 +6,7 @@ use crate::Content;
 /// Number of leading bytes examined; PDF readers search this far for the header.
 const HEAD_BYTES: usize = 1_024;
 
-pub fn holds(bytes: &[u8], part: &[u8]) -> bool {
+pub fn contains(bytes: &[u8], part: &[u8]) -> bool {
     bytes.windows(part.len()).any(|window| window == part)
 }
 
@@ -43,11 +43,11 @@ fn text(head: &[u8]) -> Content {
         if wide { narrow(&head[2..]) } else { head.strip_prefix(b"\xef\xbb\xbf").unwrap_or(head).to_vec() };
     let letters = letters.trim_ascii_start().to_ascii_lowercase();
     let markup = letters.starts_with(b"<");
-    if markup && (holds(&letters, b"<!doctype html") || holds(&letters, b"<html")) {
+    if markup && (contains(&letters, b"<!doctype html") || contains(&letters, b"<html")) {
         Content::WebPage
     } else if markup && letters.contains(&b'>') {
         Content::Xml
-    } else if holds(head, b"%PDF-") {
+    } else if contains(head, b"%PDF-") {
         Content::Pdf
     } else if wide || letters.iter().all(|byte| *byte >= b' ' || byte.is_ascii_whitespace()) {
         Content::Text
@@ -64,11 +64,11 @@ fn narrow(bytes: &[u8]) -> Vec<u8> {
 /// Returns true if the XML declares entities, which could expand hugely in a later parser. No government
 /// exchange document uses them.
 pub fn declares_entities(bytes: &[u8]) -> bool {
-    holds(&narrow(bytes), b"<!ENTITY")
+    contains(&narrow(bytes), b"<!ENTITY")
 }
 
 /// Returns the format implied by a file name's extension, or `None` if the extension is unknown.
-pub fn promised(name: &str) -> Option<Content> {
+pub fn by_extension(name: &str) -> Option<Content> {
     Some(match name.trim().rsplit_once('.')?.1.to_ascii_lowercase().as_str() {
         "pdf" => Content::Pdf,
         "jpg" | "jpeg" | "jpe" | "jfif" => Content::Jpeg,
@@ -83,7 +83,7 @@ pub fn promised(name: &str) -> Option<Content> {
 }
 
 /// Returns true if the detected format is compatible with the one that the name implies.
-pub fn keeps(named: Content, is: Content) -> bool {
+pub fn is_compatible(named: Content, is: Content) -> bool {
     named == is
         || (named == Content::Text && matches!(is, Content::Xml | Content::Signature | Content::Unknown))
 }

@@ -54,7 +54,7 @@ pub fn check(bytes: &[u8], most: u32) -> Result<u32, Refusal> {
     }
     let mut tiff = Decoder::new(Cursor::new(bytes))?;
     loop {
-        match as_they_are(&mut tiff, bytes)? {
+        match embeddable_parts(&mut tiff, bytes)? {
             None => drop(samples(&mut tiff)?),
             Some(parts) if matches!(number(&mut tiff, Tag::Compression), Some(OLD_JPEG | JPEG)) => {
                 let whole =
@@ -82,7 +82,7 @@ pub fn page(bytes: &[u8], wanted: u32) -> Result<Picture, Refusal> {
         at += 1;
     }
     let pixels = tiff.dimensions()?;
-    let parts = match as_they_are(&mut tiff, bytes)? {
+    let parts = match embeddable_parts(&mut tiff, bytes)? {
         Some(parts) if parts.len() == 1 => parts,
         Some(parts) => joined(&mut tiff, bytes, &parts).map_or(parts, |whole| vec![whole]),
         None => vec![decoded(&mut tiff)?],
@@ -143,7 +143,7 @@ fn number(tiff: &mut Tiff<'_>, tag: Tag) -> Option<u32> {
 }
 
 /// The strips or tiles of the current page, if PDF knows their compression.
-fn as_they_are(tiff: &mut Tiff<'_>, bytes: &[u8]) -> Result<Option<Vec<Part>>, Refusal> {
+fn embeddable_parts(tiff: &mut Tiff<'_>, bytes: &[u8]) -> Result<Option<Vec<Part>>, Refusal> {
     let (width, height) = picture::bounded(tiff.dimensions()?)?;
     let compression = number(tiff, Tag::Compression).unwrap_or(1);
     if compression == OLD_JPEG {

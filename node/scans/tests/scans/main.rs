@@ -38,7 +38,7 @@ fn refused(name: &str, bytes: &[u8]) -> Refusal {
 
 /// Renders a page. Returns its black quarters, numbered clockwise from the top left, and whether it is in
 /// portrait orientation.
-fn look(file: &[u8], number: u32, turn: u8) -> (Vec<usize>, bool) {
+fn render(file: &[u8], number: u32, turn: u8) -> (Vec<usize>, bool) {
     let jpeg = worker().draw(file, number, turn, Size::Small).expect("drawn");
     let picture = image::load_from_memory(&jpeg).expect("a JPEG").to_luma8();
     let (width, height) = picture.dimensions();
@@ -59,8 +59,8 @@ fn scans_are_known_by_content_and_drawn_turned() {
     ];
     for (file, kind, pages) in files {
         assert_eq!(taken("скан 25.12.2026", &file), (kind, pages));
-        assert_eq!(look(&file, pages, 0), (vec![0], true), "{kind:?}");
-        assert_eq!(look(&file, 1, 1), (vec![1], false), "{kind:?}");
+        assert_eq!(render(&file, pages, 0), (vec![0], true), "{kind:?}");
+        assert_eq!(render(&file, 1, 1), (vec![1], false), "{kind:?}");
         for number in [0, pages + 1] {
             assert_eq!(
                 refusal(worker().draw(&file[..], number, 0, Size::Small)),
@@ -77,12 +77,12 @@ fn a_photo_stands_as_the_camera_was_held() {
     let black = [0, 1, 2, 3, 0, 1, 2, 3];
     for (orientation, quarter) in (1..=8).zip(black) {
         assert_eq!(
-            look(&samples::photo(orientation), 1, 0),
+            render(&samples::photo(orientation), 1, 0),
             (vec![quarter], orientation < 5),
             "{orientation}"
         );
     }
-    assert_eq!(look(&samples::photo(6), 1, 3), (vec![0], true));
+    assert_eq!(render(&samples::photo(6), 1, 3), (vec![0], true));
 }
 
 #[test]
@@ -95,7 +95,7 @@ fn tiff_is_read_as_scanners_write_it() {
     for (bits, how) in all {
         let file = samples::recoded(&samples::tiff(2, bits), how);
         assert_eq!(taken(&format!("{how}.TIF"), &file), (Kind::Tiff, 2));
-        assert_eq!(look(&file, 2, 0), (vec![0], true), "{how}");
+        assert_eq!(render(&file, 2, 0), (vec![0], true), "{how}");
     }
 }
 
@@ -129,7 +129,7 @@ fn pages_of_several_files_become_one_pdf() {
     let pdf = compose(worker()).expect("composed");
     assert_eq!(taken("one.pdf", &pdf), (Kind::Pdf, 4));
     for (number, page) in (1..).zip(pages) {
-        assert_eq!(look(&pdf, number, 0), (vec![page.turn.into()], page.turn % 2 == 0), "page {number}");
+        assert_eq!(render(&pdf, number, 0), (vec![page.turn.into()], page.turn % 2 == 0), "page {number}");
     }
     assert!(pdf.windows(files[1].len()).any(|window| window == files[1]), "the JPEG is there as it came");
     assert!(pdf == compose(worker()).expect("composed"), "the same pages are the same file");
@@ -215,7 +215,7 @@ fn a_page_that_is_left_out_does_not_travel_on_unseen() {
         worker()
             .compose([Ok(&file[..])].into_iter(), &[Page { file: 0, number, turn: 0 }], &mut pdf)
             .expect("composed");
-        assert_eq!(look(&pdf, 1, 0), (vec![0], true), "page {number}");
+        assert_eq!(render(&pdf, 1, 0), (vec![0], true), "page {number}");
         let holds = |page: &u32| String::from_utf8_lossy(&pdf).contains(&format!("picture of page {page}"));
         assert_eq!((1..=3).filter(holds).collect::<Vec<_>>(), [number]);
     }

@@ -14,7 +14,7 @@
 
 use anyhow::{Context, Result, anyhow, bail};
 use okno_infra::identity::{Caller, Kind, check_cluster_name};
-use okno_pki::{Authority, Revoked, Usage, Wanted, files};
+use okno_pki::{Authority, CertificateSpec, Revoked, Usage, files};
 use rustls::pki_types::ServerName;
 use serde::{Deserialize, Serialize};
 use std::{
@@ -26,9 +26,9 @@ use std::{
 
 /// The lifetime of an authority, ten years. It is long because replacing an authority takes work on every
 /// device.
-pub const AUTHORITY_VALID: Duration = Duration::from_secs(3_653 * 24 * 3_600);
+pub const AUTHORITY_VALIDITY: Duration = Duration::from_secs(3_653 * 24 * 3_600);
 /// The validity period of the revocation lists that a new directory starts with.
-const FIRST_LISTS: Duration = Duration::from_secs(60 * 24 * 3_600);
+const INITIAL_LIST_VALIDITY: Duration = Duration::from_secs(60 * 24 * 3_600);
 const INDEX: &str = "issued.json";
 
 /// One of the two authorities: for clients or for peers.
@@ -94,12 +94,12 @@ impl Folder {
         };
         for side in Side::BOTH {
             let name = format!("Okno {cluster} CA for {}", side.name());
-            let authority = Authority::create(&organisation(cluster), &name, AUTHORITY_VALID)?;
+            let authority = Authority::create(&organisation(cluster), &name, AUTHORITY_VALIDITY)?;
             let [certificate, key] = folder.authority_files(side);
             write(&certificate, authority.certificate(), false)?;
             write(&key, &authority.key(), true)?;
         }
-        folder.write_lists(FIRST_LISTS)?;
+        folder.write_lists(INITIAL_LIST_VALIDITY)?;
         // Write the index last, because it marks the directory as complete.
         folder.save()
     }
@@ -130,7 +130,7 @@ impl Folder {
             }
         }
         let holder = self.holder(&format!("peer/{id}"))?;
-        self.begin(&holder)?;
+        self.check_new_holder(&holder)?;
         self.issue(&holder, hosts, valid)
     }
 
@@ -140,7 +140,7 @@ impl Folder {
         if holder.kind == Kind::Peer {
             bail!("{caller}: `okno certificates node` issues those of nodes");
         }
-        self.begin(&holder)?;
+        self.check_new_holder(&holder)?;
         self.issue(&holder, &[], valid)
     }
 
@@ -157,11 +157,14 @@ impl Folder {
 
     /// Returns the holders whose latest certificate expires `within` this time. Those whose latest
     /// certificate is revoked are omitted, so that a bulk renewal does not restore their access.
-    pub fn ending(&self, within: Duration) -> Vec<String> {
+    pub fn expiring(&self, within: Duration) -> Vec<String> {
         let until = okno_pki::now().saturating_add_unsigned(within.as_secs());
-        let last = |one: &&Entry| self.last(&one.holder).is_some_and(|last| last.serial == one.serial);
+        let last = |entry: &&Entry| self.last(&entry.holder).is_some_and(|last| last.serial == entry.serial);
         let issued = self.issued().iter().filter(last);
-        issued.filter(|one| one.ends < until && one.revoked.is_none()).map(|one| one.holder.clone()).collect()
+        issued
+            .filter(|entry| entry.ends < until && entry.revoked.is_none())
+            .map(|entry| entry.holder.clone())
+            .collect()
     }
 
     /// Marks all of a holder's certificates as revoked, or only the one with `serial`, and returns their
@@ -171,10 +174,10 @@ impl Folder {
         let now = okno_pki::now();
         let wanted = serial.map(|serial| serial.replace(':', "").to_lowercase());
         let mut count = 0;
-        for one in self.index.certificates.iter_mut().filter(|one| *one.holder == *holder.principal) {
-            let meant = wanted.as_ref().is_none_or(|wanted| *wanted == hex::encode(&one.serial));
-            if meant && one.revoked.is_none() {
-                one.revoked = Some(now);
+        for entry in self.index.certificates.iter_mut().filter(|entry| *entry.holder == *holder.principal) {
+            let selected = wanted.as_ref().is_none_or(|wanted| *wanted == hex::encode(&entry.serial));
+            if selected && entry.revoked.is_none() {
+                entry.revoked = Some(now);
                 count += 1;
             }
         }
@@ -192,11 +195,11 @@ impl Folder {
         make_folder(&lists)?;
         let mut written = Vec::new();
         for side in Side::BOTH {
-            let of_it = self.issued().iter().filter(|one| one.authority == side);
-            let revoked: Vec<Revoked> = of_it
-                .filter_map(|one| {
-                    let at = SystemTime::UNIX_EPOCH + Duration::from_secs(one.revoked?.unsigned_abs());
-                    Some(Revoked { serial: one.serial.clone(), at })
+            let issued_by_side = self.issued().iter().filter(|entry| entry.authority == side);
+            let revoked: Vec<Revoked> = issued_by_side
+                .filter_map(|entry| {
+                    let at = SystemTime::UNIX_EPOCH + Duration::from_secs(entry.revoked?.unsigned_abs());
+                    Some(Revoked { serial: entry.serial.clone(), at })
                 })
                 .collect();
             let text = self.authority(side)?.revocation_list(&revoked, current)?;
@@ -219,32 +222,32 @@ impl Folder {
     }
 
     fn last(&self, holder: &str) -> Option<&Entry> {
-        self.issued().iter().rev().find(|one| one.holder == holder)
+        self.issued().iter().rev().find(|entry| entry.holder == holder)
     }
 
     /// Returns the directory for a holder's files.
-    fn place(&self, holder: &Caller) -> PathBuf {
+    fn holder_dir(&self, holder: &Caller) -> PathBuf {
         match holder.node_id() {
             Some(id) => self.root.join("nodes").join(id.to_string()),
             None => self.root.join("callers").join(format!("{}-{}", holder.kind.name(), holder.id)),
         }
     }
 
-    fn begin(&self, holder: &Caller) -> Result<()> {
-        let place = self.place(holder);
-        if place.exists() || self.last(&holder.principal).is_some() {
+    fn check_new_holder(&self, holder: &Caller) -> Result<()> {
+        let holder_dir = self.holder_dir(holder);
+        if holder_dir.exists() || self.last(&holder.principal).is_some() {
             let name = &holder.principal;
             bail!(
                 "{name} has certificates in {}: `okno certificates renew {name}` issues new ones",
-                place.display()
+                holder_dir.display()
             );
         }
         Ok(())
     }
 
     fn issue(&mut self, holder: &Caller, hosts: &[String], valid: Duration) -> Result<PathBuf> {
-        let place = self.place(holder);
-        make_folder(&place)?;
+        let holder_dir = self.holder_dir(holder);
+        make_folder(&holder_dir)?;
         let parts: &[(Side, Usage, &str, &str)] = match holder.kind {
             Kind::Peer => &[
                 (Side::Clients, Usage::Server, "server.pem", "server.key"),
@@ -253,7 +256,7 @@ impl Folder {
             _ => &[(Side::Clients, Usage::Client, "cert.pem", "key.pem")],
         };
         for (side, usage, certificate, key) in parts {
-            let wanted = Wanted {
+            let wanted = CertificateSpec {
                 organisation: &organisation(&self.index.cluster),
                 name: &holder.principal,
                 usage: *usage,
@@ -272,12 +275,12 @@ impl Folder {
                 revoked: None,
             });
             self.save()?;
-            write(&place.join(key), &issued.key, true)?;
-            write(&place.join(certificate), &issued.certificate, false)?;
+            write(&holder_dir.join(key), &issued.key, true)?;
+            write(&holder_dir.join(certificate), &issued.certificate, false)?;
         }
         let copy = |from: PathBuf, to: &str| -> Result<()> {
             let text = fs::read_to_string(&from).with_context(|| from.display().to_string())?;
-            write(&place.join(to), &text, false)
+            write(&holder_dir.join(to), &text, false)
         };
         if holder.kind == Kind::Peer {
             for side in Side::BOTH {
@@ -288,7 +291,7 @@ impl Folder {
         } else {
             copy(self.authority_files(Side::Clients)[0].clone(), "ca.pem")?;
         }
-        Ok(place)
+        Ok(holder_dir)
     }
 
     fn authority_files(&self, side: Side) -> [PathBuf; 2] {

@@ -7,7 +7,7 @@ use okno_infra::{
     identity::Caller,
     tls::{Finding, Side, TlsError, TlsSection},
 };
-use okno_pki::Remark;
+use okno_pki::Diagnostic;
 use std::{net::IpAddr, sync::Arc};
 
 /// The TLS state of the client listener and of the peer listener.
@@ -42,16 +42,20 @@ pub fn check(settings: &Settings) -> Vec<Finding> {
         match side(settings, name, section, &Arc::default()) {
             Ok(side) => {
                 found.extend(findings(settings, &side));
-                authorities.push(side.in_force().material.trust().authorities().to_vec());
+                authorities.push(side.active().material.trust().authorities().to_vec());
             }
-            Err(error) => found.push(Finding::fault(okno_infra::chain(&error))),
+            Err(error) => found.push(Finding::fault(okno_infra::error_chain(&error))),
         }
     }
     if let [clients, peers] = &authorities[..]
         && clients.iter().any(|authority| peers.contains(authority))
     {
         let text = "is also among the nodes' authorities (peers.tls.ca): give clients and nodes one of their own each";
-        found.push(Finding::of("clients.tls.ca", &settings.clients.tls.ca, Remark::warning(text)));
+        found.push(Finding::from_remark(
+            "clients.tls.ca",
+            &settings.clients.tls.ca,
+            Diagnostic::warning(text),
+        ));
     }
     found
 }
@@ -78,7 +82,7 @@ fn findings(settings: &Settings, side: &Side) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut hosts: Vec<String> = Vec::new();
     if side.name == "clients" {
-        for (key, address) in told_addresses(settings) {
+        for (key, address) in advertised_addresses(settings) {
             match okno_client::parse_endpoint(&address) {
                 Ok(address) => hosts.extend(host_of(&address)),
                 Err(_) => found.push(Finding::fault(format!(
@@ -94,23 +98,23 @@ fn findings(settings: &Settings, side: &Side) -> Vec<Finding> {
             found.push(Finding { fault: false, text: text.to_owned() });
         }
     }
-    found.extend(side.in_force().material.findings(&hosts, okno_pki::now()));
+    found.extend(side.active().material.findings(&hosts, okno_pki::now()));
     found
 }
 
 /// Returns the addresses advertised to clients for this node, each paired with the setting that defines it.
-fn told_addresses(settings: &Settings) -> Vec<(String, String)> {
+fn advertised_addresses(settings: &Settings) -> Vec<(String, String)> {
     let id = settings.node.id.to_string();
     let listed = settings.cluster.client_addresses.get(&id).cloned();
-    let mut told = vec![("clients.advertise".to_owned(), settings.clients_advertised())];
-    told.extend(listed.map(|address| (format!("cluster.client_addresses.{id}"), address)));
-    told
+    let mut addresses = vec![("clients.advertise".to_owned(), settings.clients_advertised())];
+    addresses.extend(listed.map(|address| (format!("cluster.client_addresses.{id}"), address)));
+    addresses
 }
 
 /// Returns the host part of `host:port`. Returns `None` for a wildcard address such as `0.0.0.0`, which
 /// clients cannot dial.
 fn host_of(address: &str) -> Option<String> {
     let host = address.rsplit_once(':')?.0.trim_matches(['[', ']']);
-    let everywhere = host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified());
-    (!everywhere).then(|| host.to_owned())
+    let wildcard = host.parse::<IpAddr>().is_ok_and(|address| address.is_unspecified());
+    (!wildcard).then(|| host.to_owned())
 }

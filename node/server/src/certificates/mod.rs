@@ -8,10 +8,10 @@ mod folder;
 use self::folder::Folder;
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand};
-use okno_pki::moment;
+use okno_pki::format_time;
 use std::{path::PathBuf, time::Duration};
 
-const TAKE_THEM: &str = "take them to the nodes: they count on each node that has them (clients.tls.revocation_lists, \
+const DEPLOY_LISTS_HINT: &str = "take them to the nodes: they count on each node that has them (clients.tls.revocation_lists, \
                          peers.tls.revocation_lists)";
 
 #[derive(Debug, Args)]
@@ -40,7 +40,7 @@ enum Command {
         #[arg(required = true, value_name = "HOST")]
         hosts: Vec<String>,
         #[command(flatten)]
-        valid: Valid,
+        valid: ValidityArgs,
     },
     /// Issue client certificates to people, devices or programs
     Caller {
@@ -48,7 +48,7 @@ enum Command {
         #[arg(required = true, value_name = "KIND/ID")]
         callers: Vec<String>,
         #[command(flatten)]
-        valid: Valid,
+        valid: ValidityArgs,
     },
     /// Issue new certificates and keys to existing holders; the old certificates stay valid until they expire
     Renew {
@@ -59,7 +59,7 @@ enum Command {
         #[arg(long, value_name = "TIME", value_parser = humantime::parse_duration)]
         ending: Option<Duration>,
         #[command(flatten)]
-        valid: Valid,
+        valid: ValidityArgs,
     },
     /// Revoke all certificates of a holder, and write new revocation lists
     Revoke {
@@ -70,60 +70,60 @@ enum Command {
         #[arg(long, value_name = "HEX")]
         serial: Option<String>,
         #[command(flatten)]
-        current: Current,
+        current: ListValidityArgs,
     },
     /// Write new revocation lists; do this well before the current ones expire
-    Lists(Current),
+    Lists(ListValidityArgs),
     /// List all issued certificates
     List,
 }
 
 #[derive(Debug, Clone, Copy, Args)]
-struct Valid {
+struct ValidityArgs {
     /// Validity period of the new certificates
-    #[arg(long, value_name = "TIME", default_value = "365d", value_parser = lasting)]
+    #[arg(long, value_name = "TIME", default_value = "365d", value_parser = parse_validity)]
     valid: Duration,
 }
 
 #[derive(Debug, Clone, Copy, Args)]
-struct Current {
+struct ListValidityArgs {
     /// Validity period of the revocation lists; once they expire, nodes refuse all new connections
-    #[arg(long, value_name = "TIME", default_value = "60d", value_parser = lasting)]
+    #[arg(long, value_name = "TIME", default_value = "60d", value_parser = parse_validity)]
     current: Duration,
 }
 
 /// Parses a validity period, which must be between one hour and the lifetime of an authority.
-fn lasting(text: &str) -> Result<Duration, String> {
+fn parse_validity(text: &str) -> Result<Duration, String> {
     let time = humantime::parse_duration(text).map_err(|error| error.to_string())?;
-    let bounds = Duration::from_secs(3_600)..=folder::AUTHORITY_VALID;
+    let bounds = Duration::from_secs(3_600)..=folder::AUTHORITY_VALIDITY;
     if bounds.contains(&time) { Ok(time) } else { Err("expected 1h to 10y".to_owned()) }
 }
 
 pub fn run(arguments: &CertificatesArgs) -> Result<()> {
     let dir = &arguments.dir;
-    let told = |paths: Vec<PathBuf>| paths.iter().for_each(|path| println!("{}", path.display()));
+    let print_paths = |paths: Vec<PathBuf>| paths.iter().for_each(|path| println!("{}", path.display()));
     match &arguments.command {
         Command::Init { cluster } => {
             Folder::create(dir, cluster)?;
             println!("{}: keep it off the nodes; whoever has it can be anybody", dir.display());
         }
         Command::Node { id, hosts, valid } => {
-            told(vec![Folder::open(dir)?.node(*id, hosts, valid.valid)?]);
+            print_paths(vec![Folder::open(dir)?.node(*id, hosts, valid.valid)?]);
         }
         Command::Caller { callers, valid } => {
             let mut folder = Folder::open(dir)?;
             for caller in callers {
-                told(vec![folder.caller(caller, valid.valid)?]);
+                print_paths(vec![folder.caller(caller, valid.valid)?]);
             }
         }
         Command::Renew { holders, ending, valid } => {
             let mut folder = Folder::open(dir)?;
             let mut holders = holders.clone();
-            holders.extend(ending.iter().flat_map(|within| folder.ending(*within)));
+            holders.extend(ending.iter().flat_map(|within| folder.expiring(*within)));
             holders.sort();
             holders.dedup();
             for holder in &holders {
-                told(vec![folder.renew(holder, valid.valid)?]);
+                print_paths(vec![folder.renew(holder, valid.valid)?]);
             }
         }
         Command::Revoke { holders, serial, current } => {
@@ -135,19 +135,19 @@ pub fn run(arguments: &CertificatesArgs) -> Result<()> {
                 let count = folder.revoke(holder, serial.as_deref())?;
                 println!("{holder}: {count} revoked");
             }
-            told(folder.write_lists(current.current)?);
-            println!("{TAKE_THEM}");
+            print_paths(folder.write_lists(current.current)?);
+            println!("{DEPLOY_LISTS_HINT}");
         }
         Command::Lists(current) => {
-            told(Folder::open(dir)?.write_lists(current.current)?);
-            println!("{TAKE_THEM}");
+            print_paths(Folder::open(dir)?.write_lists(current.current)?);
+            println!("{DEPLOY_LISTS_HINT}");
         }
         Command::List => {
-            for one in Folder::open(dir)?.issued() {
+            for entry in Folder::open(dir)?.issued() {
                 let revoked =
-                    one.revoked.map(|at| format!(", revoked on {}", moment(at))).unwrap_or_default();
-                let (serial, ends) = (hex::encode_upper(&one.serial), moment(one.ends));
-                println!("{} {serial} for {}, ends on {ends}{revoked}", one.holder, one.authority.name());
+                    entry.revoked.map(|at| format!(", revoked on {}", format_time(at))).unwrap_or_default();
+                let (serial, ends) = (hex::encode_upper(&entry.serial), format_time(entry.ends));
+                println!("{} {serial} for {}, ends on {ends}{revoked}", entry.holder, entry.authority.name());
             }
         }
     }

@@ -5,7 +5,7 @@
 use okno_domain::channel::Breaker;
 use okno_infra::metrics::Sample;
 use okno_runtime::{
-    channels::{ChannelHead, KeeperFigures},
+    channels::{ChannelHead, DeliveryMetrics},
     query::Query,
 };
 use okno_storage::error::StorageError;
@@ -14,19 +14,19 @@ use std::collections::BTreeMap;
 /// The maximum number of channels exported, far more than a region has.
 const CHANNELS_MAX: usize = 500;
 
-pub fn look(query: &Query) -> Result<Vec<Sample>, StorageError> {
+pub fn collect(query: &Query) -> Result<Vec<Sample>, StorageError> {
     let view = query.snapshot()?;
     let mut samples = crate::tasks::feeds::samples(&view)?;
     samples.extend(crate::tasks::office_alarms::samples(&view)?);
     for code in view.channels(None, CHANNELS_MAX)? {
         if let Some(head) = view.channel_head(&code)? {
-            samples.extend(of_channel(&head, view.time_ms));
+            samples.extend(channel_samples(&head, view.time_ms));
         }
     }
     Ok(samples)
 }
 
-fn of_channel(head: &ChannelHead, now_ms: i64) -> Vec<Sample> {
+fn channel_samples(head: &ChannelHead, now_ms: i64) -> Vec<Sample> {
     let counts = &head.root.counts;
     let oldest_ms = counts.oldest_ms.map_or(0, |at| now_ms.saturating_sub(at).max(0));
     let label = format!("channel=\"{}\"", head.code);
@@ -75,7 +75,7 @@ fn of_channel(head: &ChannelHead, now_ms: i64) -> Vec<Sample> {
 
 /// Returns this node's channel metrics: the connector streams that it serves and the delivery leases that it
 /// tracks.
-pub fn own(attached: &BTreeMap<String, usize>, leases: &[KeeperFigures]) -> Vec<Sample> {
+pub fn local(attached: &BTreeMap<String, usize>, leases: &[DeliveryMetrics]) -> Vec<Sample> {
     let streams = attached.iter().map(|(channel, count)| {
         Sample::labelled("okno_channel_streams", format!("channel=\"{channel}\""), *count as f64)
     });
@@ -109,9 +109,9 @@ mod tests {
             head_index: 1,
             applied_index: 1,
         };
-        let leases = [KeeperFigures { channel: "egrn".into(), delivered: 1, working: 2 }];
-        let mut samples = of_channel(&head, 10_000);
-        samples.extend(own(&BTreeMap::from([("egrn".to_owned(), 2)]), &leases));
+        let leases = [DeliveryMetrics { channel: "egrn".into(), delivered: 1, working: 2 }];
+        let mut samples = channel_samples(&head, 10_000);
+        samples.extend(local(&BTreeMap::from([("egrn".to_owned(), 2)]), &leases));
         for sample in &samples {
             assert!(catalogue::find(&sample.name).is_some(), "{}", sample.name);
         }

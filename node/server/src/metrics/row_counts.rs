@@ -1,7 +1,7 @@
 //! Metrics that require reading stored rows: waiting visitors, quarantined entities and dead letters. A
 //! background task counts them periodically, so the cost does not depend on the number of scrapes.
 
-use okno_domain::queue::{DeskState, Share, TicketState};
+use okno_domain::queue::{Subset, TicketState, WindowState};
 use okno_runtime::query::Query;
 use okno_storage::error::StorageError;
 use parking_lot::Mutex;
@@ -12,17 +12,17 @@ use std::{
 use tokio_util::sync::CancellationToken;
 
 /// The interval between counts, which is half of a typical scrape interval.
-const COUNT_EVERY: Duration = Duration::from_secs(15);
+const COUNT_INTERVAL: Duration = Duration::from_secs(15);
 /// The limit at which counting quarantined entities or dead letters stops, because a larger number adds no
 /// information.
-const COUNTED_MAX: usize = 1_000;
+const COUNT_MAX: usize = 1_000;
 /// The time budget of one count, enough for the queues of 2,000 offices. Offices not reached in time are
 /// omitted from that count.
 const TIME_MAX: Duration = Duration::from_secs(2);
 
 /// The results of one count of the stored rows.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Population {
+pub struct RowCounts {
     pub quarantined: usize,
     pub dead_letters: usize,
     /// The number of tickets in each state, summed over every office's latest day.
@@ -33,25 +33,25 @@ pub struct Population {
     pub windows: Vec<(&'static str, u64)>,
 }
 
-/// Runs `look` every [`COUNT_EVERY`] until `stop` is cancelled, and stores its result in `found`. `what`
+/// Runs `collect` every [`COUNT_INTERVAL`] until `stop` is cancelled, and stores its result in `counts`. `what`
 /// names the count in the log.
-pub async fn count<T: Send + 'static>(
+pub async fn run<T: Send + 'static>(
     query: Query,
     what: &'static str,
-    look: fn(&Query) -> Result<T, StorageError>,
-    found: Arc<Mutex<T>>,
+    collect: fn(&Query) -> Result<T, StorageError>,
+    counts: Arc<Mutex<T>>,
     stop: CancellationToken,
 ) {
-    let mut turn = tokio::time::interval(COUNT_EVERY);
-    turn.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut ticker = tokio::time::interval(COUNT_INTERVAL);
+    ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         tokio::select! {
             () = stop.cancelled() => return,
-            _ = turn.tick() => {}
+            _ = ticker.tick() => {}
         }
         let query = query.clone();
-        match tokio::task::spawn_blocking(move || look(&query)).await {
-            Ok(Ok(counted)) => *found.lock() = counted,
+        match tokio::task::spawn_blocking(move || collect(&query)).await {
+            Ok(Ok(counted)) => *counts.lock() = counted,
             // Corruption is only logged here. The code that needs these rows detects it too, and quarantines
             // the node.
             Ok(Err(error)) => tracing::warn!(%error, what, "cannot be counted"),
@@ -60,12 +60,12 @@ pub async fn count<T: Send + 'static>(
     }
 }
 
-pub fn look(query: &Query) -> Result<Population, StorageError> {
+pub fn collect(query: &Query) -> Result<RowCounts, StorageError> {
     let begun = Instant::now();
     let (_, now_ms) = query.applied();
-    let mut found = Population {
-        quarantined: query.quarantines(COUNTED_MAX)?.len(),
-        dead_letters: query.dead_letters(COUNTED_MAX)?,
+    let mut counts = RowCounts {
+        quarantined: query.quarantines(COUNT_MAX)?.len(),
+        dead_letters: query.dead_letters(COUNT_MAX)?,
         tickets: ["waiting", "called", "in-service", "finished"].map(|state| (state, 0)).to_vec(),
         oldest_waiting_ms: 0,
         windows: ["open", "break", "unattended"].map(|state| (state, 0)).to_vec(),
@@ -74,28 +74,27 @@ pub fn look(query: &Query) -> Result<Population, StorageError> {
         if begun.elapsed() > TIME_MAX {
             break;
         }
-        let Some(read) = query.queue(&office.code, Share::Hall)? else { continue };
+        let Some(read) = query.queue(&office.code, Subset::Hall)? else { continue };
         // A closed window is not counted, even if its workstation is attached.
-        let worked = read
+        let desks = read
             .value
             .desks()
-            .filter(|backend| Some(backend.day) == read.value.day() && backend.state != DeskState::Closed);
-        for backend in worked {
-            if let Some((_, count)) = found.windows.iter_mut().find(|(state, _)| *state == backend.name()) {
-                *count += 1;
+            .filter(|desk| Some(desk.day) == read.value.day() && desk.state != WindowState::Closed);
+        for desk in desks {
+            if let Some((_, run)) = counts.windows.iter_mut().find(|(state, _)| *state == desk.name()) {
+                *run += 1;
             }
         }
         for ticket in read.value.tickets() {
-            if let Some((_, count)) =
-                found.tickets.iter_mut().find(|(state, _)| *state == ticket.state.name())
+            if let Some((_, run)) = counts.tickets.iter_mut().find(|(state, _)| *state == ticket.state.name())
             {
-                *count += 1;
+                *run += 1;
             }
             if ticket.state == TicketState::Waiting {
                 let waited = u64::try_from(now_ms - ticket.taken_ms).unwrap_or(0);
-                found.oldest_waiting_ms = found.oldest_waiting_ms.max(waited);
+                counts.oldest_waiting_ms = counts.oldest_waiting_ms.max(waited);
             }
         }
     }
-    Ok(found)
+    Ok(counts)
 }

@@ -1,6 +1,6 @@
 //! Converts the state of the node's components into Prometheus samples at each scrape.
 
-use super::row_counts::Population;
+use super::row_counts::RowCounts;
 use okno_cluster::{ClusterHandle, NodePhase, api::Role};
 use okno_infra::metrics::Sample;
 use okno_runtime::timers::{LATE_MS, Lateness};
@@ -41,10 +41,10 @@ pub fn cluster(cluster: &ClusterHandle) -> Vec<Sample> {
             out.push(Sample::labelled(name, label, offset as f64 / 1e3));
         }
     }
-    let (classes, seconds) = cluster.append_times();
+    let (buckets, seconds) = cluster.append_times();
     let name = "okno_cluster_raft_append_seconds";
-    let count = classes.last().map_or(0, |(_, count)| *count);
-    for (bound, up_to) in classes {
+    let count = buckets.last().map_or(0, |(_, count)| *count);
+    for (bound, up_to) in buckets {
         let bound = if bound.is_finite() { bound.to_string() } else { "+Inf".to_owned() };
         out.push(Sample::labelled(format!("{name}_bucket"), format!("le=\"{bound}\""), up_to as f64));
     }
@@ -66,7 +66,7 @@ fn phase_name(phase: &NodePhase) -> &'static str {
 /// Returns RocksDB samples per column family and level. A separate source exports the totals.
 pub fn storage(engine: &RocksEngine) -> Vec<Sample> {
     let mut out = vec![Sample::plain("okno_storage_rocksdb_wal_bytes", engine.wal_bytes() as f64)];
-    for (family, what, value) in engine.family_figures() {
+    for (family, what, value) in engine.family_metrics() {
         let name = match what {
             "table_bytes" => "okno_storage_rocksdb_table_bytes",
             "live_bytes" => "okno_storage_rocksdb_live_bytes",
@@ -87,9 +87,9 @@ pub fn storage(engine: &RocksEngine) -> Vec<Sample> {
 pub fn lateness(late: &Lateness) -> Vec<Sample> {
     let mut out = Vec::new();
     let mut count = 0;
-    for (place, here) in late.counts.iter().enumerate() {
-        count += here;
-        let bound = LATE_MS.get(place).map_or_else(|| "+Inf".to_owned(), |ms| (*ms as f64 / 1e3).to_string());
+    for (index, in_bucket) in late.counts.iter().enumerate() {
+        count += in_bucket;
+        let bound = LATE_MS.get(index).map_or_else(|| "+Inf".to_owned(), |ms| (*ms as f64 / 1e3).to_string());
         let bound = format!("le=\"{bound}\"");
         out.push(Sample::labelled("okno_runtime_timers_late_seconds_bucket", bound, count as f64));
     }
@@ -99,17 +99,17 @@ pub fn lateness(late: &Lateness) -> Vec<Sample> {
 }
 
 /// Returns samples of the latest background count of stored rows.
-pub fn population(found: &Population) -> Vec<Sample> {
+pub fn row_counts(counts: &RowCounts) -> Vec<Sample> {
     let mut out = vec![
-        Sample::plain("okno_entities_quarantined", found.quarantined as f64),
-        Sample::plain("okno_dead_letters", found.dead_letters as f64),
-        Sample::plain("okno_queue_oldest_waiting_seconds", found.oldest_waiting_ms as f64 / 1e3),
+        Sample::plain("okno_entities_quarantined", counts.quarantined as f64),
+        Sample::plain("okno_dead_letters", counts.dead_letters as f64),
+        Sample::plain("okno_queue_oldest_waiting_seconds", counts.oldest_waiting_ms as f64 / 1e3),
     ];
-    for (state, count) in &found.tickets {
+    for (state, count) in &counts.tickets {
         let labels = format!("state=\"{state}\"");
         out.push(Sample::labelled("okno_queue_tickets", labels, *count as f64));
     }
-    for (state, count) in &found.windows {
+    for (state, count) in &counts.windows {
         let labels = format!("state=\"{state}\"");
         out.push(Sample::labelled("okno_queue_windows", labels, *count as f64));
     }

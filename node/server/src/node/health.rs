@@ -1,8 +1,8 @@
 //! Sets up a node's metric sources and the health checks behind `/livez` and `/readyz`.
 
 use super::{
-    APPLY_LAG_MAX, Arc, CATCHING_UP_MIN, Checks, Home, Instant, ListenerFigures, Metrics, Mutex, Node,
-    NodeBackend, NodePhase, Ops, Ordering, Population, Proposer, Role, wiring,
+    APPLY_LAG_MAX, Arc, CATCHING_UP_MIN, Checks, DatabaseHome, Instant, ListenerMetrics, Metrics, Mutex,
+    Node, NodeBackend, NodePhase, Ops, Ordering, Proposer, Role, RowCounts, wiring,
 };
 use crate::{
     metrics::{channels, row_counts, samples},
@@ -18,24 +18,25 @@ impl Node {
         &self,
         mut metrics: Metrics,
         backend: &Arc<NodeBackend>,
-        listeners: [(&'static str, Arc<ListenerFigures>); 2],
+        listeners: [(&'static str, Arc<ListenerMetrics>); 2],
     ) -> Arc<Ops> {
         self.add_sources(&mut metrics, backend, listeners);
-        let found: Arc<Mutex<Population>> = Arc::default();
+        let latest: Arc<Mutex<RowCounts>> = Arc::default();
         // A quarantined node has no rows to count.
         if self.home.is_some() {
             let (query, stop) = (backend.query.clone(), self.stop.clone());
-            self.tasks.spawn(row_counts::count(query, "rows", row_counts::look, found.clone(), stop));
-            metrics.add_samples(Box::new(move || samples::population(&found.lock())));
-            let found: Arc<Mutex<Vec<Sample>>> = Arc::default();
+            self.tasks.spawn(row_counts::run(query, "rows", row_counts::collect, latest.clone(), stop));
+            metrics.add_samples(Box::new(move || samples::row_counts(&latest.lock())));
+            let latest: Arc<Mutex<Vec<Sample>>> = Arc::default();
             let (query, stop) = (backend.query.clone(), self.stop.clone());
-            self.tasks.spawn(row_counts::count(query, "channels", channels::look, found.clone(), stop));
-            metrics.add_samples(Box::new(move || found.lock().clone()));
+            self.tasks.spawn(row_counts::run(query, "channels", channels::collect, latest.clone(), stop));
+            metrics.add_samples(Box::new(move || latest.lock().clone()));
             let traffic = backend.traffic.clone();
-            metrics
-                .add_samples(Box::new(move || channels::own(&traffic.attached(), &traffic.keeper.figures())));
+            metrics.add_samples(Box::new(move || {
+                channels::local(&traffic.attached(), &traffic.tracker.metrics())
+            }));
             let connectors = self.connectors.clone();
-            metrics.add_samples(Box::new(move || connectors.figures()));
+            metrics.add_samples(Box::new(move || connectors.metrics()));
         }
         Arc::new(Ops {
             node_id: self.settings.node.id,
@@ -57,7 +58,7 @@ impl Node {
             "phase",
             Box::new(move || match &*phases.borrow() {
                 NodePhase::Serving => Ok(()),
-                other => Err(other.line()),
+                other => Err(other.summary()),
             }),
         );
         let stop = self.stop.clone();
@@ -117,10 +118,10 @@ impl Node {
         &self,
         metrics: &mut Metrics,
         backend: &Arc<NodeBackend>,
-        listeners: [(&'static str, Arc<ListenerFigures>); 2],
+        listeners: [(&'static str, Arc<ListenerMetrics>); 2],
     ) {
         let (cluster, seen) = (self.cluster.clone(), self.cluster.clone());
-        metrics.add("cluster", Box::new(move || cluster.figures()));
+        metrics.add("cluster", Box::new(move || cluster.metrics()));
         metrics.add_samples(Box::new(move || samples::cluster(&seen)));
         let started = Instant::now();
         metrics.add_samples(Box::new(move || samples::program(started)));
@@ -136,8 +137,8 @@ impl Node {
         }
         if let Some(backups) = self.backups.clone() {
             let archive = backups.clone();
-            metrics.add("backup", Box::new(move || backups::backup_figures(&backups.figures())));
-            metrics.add("archive", Box::new(move || backups::archive_figures(&archive.figures())));
+            metrics.add("backup", Box::new(move || backups::backup_metrics(&backups.metrics())));
+            metrics.add("archive", Box::new(move || backups::archive_metrics(&archive.metrics())));
         }
         let runtime = self.runtime.clone();
         metrics.add(
@@ -146,7 +147,7 @@ impl Node {
                 let runtime = runtime.lock();
                 runtime
                     .as_ref()
-                    .map(|runtime| wiring::runtime_figures(&runtime.figures()))
+                    .map(|runtime| wiring::runtime_metrics(&runtime.metrics()))
                     .unwrap_or_default()
             }),
         );
@@ -155,14 +156,14 @@ impl Node {
             let runtime = runtime.lock();
             runtime
                 .as_ref()
-                .map(|runtime| samples::lateness(&runtime.figures().timers.late))
+                .map(|runtime| samples::lateness(&runtime.metrics().timers.late))
                 .unwrap_or_default()
         }));
         let security = self.security.clone();
         metrics.add(
             "security",
             Box::new(move || {
-                let (written, dropped) = security.figures();
+                let (written, dropped) = security.metrics();
                 vec![
                     ("events_total", written as f64),
                     ("events_dropped_total", dropped as f64),
@@ -171,18 +172,18 @@ impl Node {
             }),
         );
         if let Some(supplies) = &*self.supplies.lock() {
-            metrics.add("power", Box::new(supplies.figures()));
+            metrics.add("power", Box::new(supplies.metrics()));
         }
-        let traces = self.traces.figures();
+        let traces = self.traces.metrics();
         metrics.add("traces", Box::new(move || traces.list()));
         let leases = backend.clone();
         metrics.add("workstations", Box::new(move || vec![("attached", leases.leases.count() as f64)]));
         let attendance = self.attendance.clone();
-        metrics.add("attendance", Box::new(move || attendance.figures()));
+        metrics.add("attendance", Box::new(move || attendance.metrics()));
         let boards = backend.clone();
-        metrics.add("board", Box::new(move || boards.boards.figures()));
+        metrics.add("board", Box::new(move || boards.boards.metrics()));
         let sides = self.sides.both();
-        for ((name, figures), side) in listeners.into_iter().zip(sides) {
+        for ((name, listener), side) in listeners.into_iter().zip(sides) {
             metrics.add(
                 name,
                 Box::new(move || {
@@ -190,10 +191,10 @@ impl Node {
                         |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed) as f64;
                     vec![
                         ("connections", side.connections.count() as f64),
-                        ("connections_total", count(&figures.accepted)),
-                        ("handshakes_failed_total", count(&figures.handshakes_failed)),
-                        ("connections_turned_away_total", count(&figures.turned_away)),
-                        ("certificate_ends_seconds", side.in_force().material.not_after() as f64),
+                        ("connections_total", count(&listener.accepted)),
+                        ("handshakes_failed_total", count(&listener.handshakes_failed)),
+                        ("connections_turned_away_total", count(&listener.rejected)),
+                        ("certificate_ends_seconds", side.active().material.not_after() as f64),
                     ]
                 }),
             );
@@ -202,8 +203,8 @@ impl Node {
 
     fn live(&self) -> Checks {
         let mut checks = Checks::default();
-        let life = self.life.clone();
-        checks.add("threads", Box::new(move || life.check()));
+        let liveness = self.liveness.clone();
+        checks.add("threads", Box::new(move || liveness.check()));
         checks
     }
 }

@@ -33,7 +33,7 @@ use okno_infra::{
 };
 use okno_ops::{backup::BackupSection, disk::DiskSection, power::PowerSection};
 use okno_runtime::ActorsSection;
-use okno_settings::{Wrong, between, section};
+use okno_settings::{InvalidSetting, between, section};
 use okno_storage::{files::KEY_NAME, rocks::StorageSection};
 use std::{
     collections::BTreeMap,
@@ -73,10 +73,10 @@ section! {
         /// characters from a-z, 0-9, '.', '-' and '_'.
         connectors: BTreeMap<String, ConnectorSection> = BTreeMap::new();
     }
-    check = named_connectors;
+    check = check_connectors;
 }
 
-fn named_connectors(settings: &Settings) -> Result<(), Wrong> {
+fn check_connectors(settings: &Settings) -> Result<(), InvalidSetting> {
     crate::tasks::connectors::check_names(settings.connectors.keys())
 }
 
@@ -92,17 +92,18 @@ section! {
         /// without an entry are listed by id only.
         client_addresses: BTreeMap<String, String> = BTreeMap::new();
     }
-    check = one_cluster;
+    check = check_cluster;
 }
 
-fn one_cluster(cluster: &ClusterSection) -> Result<(), Wrong> {
-    okno_infra::identity::check_cluster_name(&cluster.name).map_err(|detail| Wrong::new("name", detail))?;
+fn check_cluster(cluster: &ClusterSection) -> Result<(), InvalidSetting> {
+    okno_infra::identity::check_cluster_name(&cluster.name)
+        .map_err(|detail| InvalidSetting::new("name", detail))?;
     if cluster.id.is_none() {
-        return Err(Wrong::new("id", "required: the id given to `okno init`, a UUID"));
+        return Err(InvalidSetting::new("id", "required: the id given to `okno init`, a UUID"));
     }
     if cluster.client_addresses.keys().any(|id| id.parse::<u64>().is_err()) {
         let detail = "expected node ids as keys, such as 1 = \"host:7400\"";
-        return Err(Wrong::new("client_addresses", detail));
+        return Err(InvalidSetting::new("client_addresses", detail));
     }
     Ok(())
 }
@@ -120,12 +121,12 @@ section! {
         /// How long a shutdown (SIGTERM) waits for calls in flight after leadership has been transferred.
         drain_timeout: Duration = Duration::from_secs(5);
     }
-    check = some_node;
+    check = check_node;
 }
 
-fn some_node(node: &NodeSection) -> Result<(), Wrong> {
+fn check_node(node: &NodeSection) -> Result<(), InvalidSetting> {
     match node.id {
-        0 => Err(Wrong::new("id", "required: this node's id, a number from 1")),
+        0 => Err(InvalidSetting::new("id", "required: this node's id, a number from 1")),
         _ => Ok(()),
     }
 }

@@ -1,7 +1,7 @@
 //! Tests of loading a node's settings from files, the environment and flags.
 
 use super::*;
-use okno_infra::settings::{Source, of_text};
+use okno_infra::settings::{Source, from_text};
 
 const GOOD: &str = r#"
 [cluster]
@@ -28,7 +28,7 @@ fn check(text: &str, overrides: &[Override], expected: &str) {
 }
 
 fn load_text(path: &Path, text: &str, overrides: &[Override]) -> Result<Settings, SettingsError> {
-    of_text(path, text, overrides)
+    from_text(path, text, overrides)
 }
 
 fn flag(text: &str) -> Override {
@@ -176,7 +176,7 @@ fn overrides_are_named_in_errors() {
     check(GOOD, &[flag("node.id=x")], "flag --set node.id=x: node.id: invalid type");
     check(GOOD, &[flag("nodes.id=1")], "unknown field `nodes`");
     let variable = Override {
-        place: Source::Variable("OKNO_ACTORS__SHARDS".into()),
+        origin: Source::Variable("OKNO_ACTORS__SHARDS".into()),
         key: "actors.shards".into(),
         value: "300".into(),
     };

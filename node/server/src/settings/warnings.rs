@@ -9,10 +9,10 @@ use std::path::Path;
 
 /// Returns a finding for each setting that cannot work. The text of each finding starts with the setting's
 /// key.
-pub fn doubts(settings: &Settings) -> Vec<Finding> {
+pub fn warnings(settings: &Settings) -> Vec<Finding> {
     let mut found = Vec::new();
     let mut fault = |key: &str, detail: String| found.push(Finding::fault(format!("{key}: {detail}")));
-    if let Some(detail) = logs::misspelt(&settings.log.filter) {
+    if let Some(detail) = logs::find_typo(&settings.log.filter) {
         fault("log.filter", detail);
     }
     let advertise = Some(&settings.clients.advertise).filter(|address| !address.is_empty());
@@ -24,9 +24,9 @@ pub fn doubts(settings: &Settings) -> Vec<Finding> {
             fault(&format!("cluster.client_addresses.{node}"), error.to_string());
         }
     }
-    let there = |path: &Path| path.try_exists().unwrap_or(true);
+    let exists = |path: &Path| path.try_exists().unwrap_or(true);
     for (name, connector) in &settings.connectors {
-        if let Some(program) = connector.command.first().filter(|program| !there(Path::new(program))) {
+        if let Some(program) = connector.command.first().filter(|program| !exists(Path::new(program))) {
             fault(&format!("connectors.{name}.command"), format!("there is no {program}"));
         }
     }
@@ -37,7 +37,7 @@ pub fn doubts(settings: &Settings) -> Vec<Finding> {
             fault(key, format!("there is no directory {}, or the medium is not mounted", path.display()));
         }
     }
-    for path in settings.backup.more_files.iter().filter(|path| !there(path)) {
+    for path in settings.backup.more_files.iter().filter(|path| !exists(path)) {
         fault("backup.more_files", format!("there is no {}", path.display()));
     }
     found
@@ -73,7 +73,7 @@ mod tests {
         let path = folder.path().join("okno.toml");
         std::fs::write(&path, text).expect("written");
         let settings = crate::settings::load(Some(&path), &[]).expect("a node starts with it");
-        let found: Vec<String> = doubts(&settings).iter().map(|finding| finding.to_string()).collect();
+        let found: Vec<String> = warnings(&settings).iter().map(|finding| finding.to_string()).collect();
         let keys: Vec<&str> = found.iter().filter_map(|text| Some(text.split_once(": ")?.0)).collect();
         let expected = [
             "log.filter",

@@ -1,14 +1,14 @@
 //! Connects `okno_ops::backup` to this node: implements the traits that it requires, and starts its threads.
 
 use crate::settings::Settings;
-use okno_api::features::files::store::Shelf;
+use okno_api::features::files::store::BlobStore;
 use okno_cluster::{ClusterHandle, api::Role};
 use okno_infra::alarms::{Alarms, kinds};
 use okno_ops::backup::{
     BackupError,
     archive::{LogSource, Position},
-    take::{Facts, Source},
-    tasks::{self, Figures, Keeper, Sight, Trouble},
+    take::{BackupInfo, Source},
+    tasks::{self, BackupAlarm, BackupTasks, Figures, MemberView},
 };
 use okno_storage::{
     error::StorageError, files::Files, identity::IdentityRecord, log::LogEntry, snapshot::RocksHome,
@@ -24,16 +24,16 @@ use uuid::Uuid;
 const SETTINGS_FILE: &str = "backup-settings.toml";
 
 /// Gives the backup code access to this node's data, cluster status and alarms.
-pub struct Own {
+pub struct BackupSource {
     settings: Settings,
     cluster: Arc<ClusterHandle>,
     home: Arc<RocksHome>,
     record: IdentityRecord,
-    files: Arc<Shelf>,
+    files: Arc<BlobStore>,
     alarms: Arc<Alarms>,
 }
 
-pub type Backups = Keeper<Own>;
+pub type Backups = BackupTasks<BackupSource>;
 
 /// Creates the backup service. Returns `None` if no target is configured, or if the node is quarantined and
 /// its data must not be touched.
@@ -42,14 +42,14 @@ pub fn new(
     cluster: &Arc<ClusterHandle>,
     home: Option<&Arc<RocksHome>>,
     record: Option<&IdentityRecord>,
-    files: &Arc<Shelf>,
+    files: &Arc<BlobStore>,
     alarms: &Arc<Alarms>,
 ) -> Result<Option<Arc<Backups>>, BackupError> {
     let (Some(home), Some(record)) = (home, record) else { return Ok(None) };
     if settings.backup.target.as_os_str().is_empty() {
         return Ok(None);
     }
-    let own = Own {
+    let source = BackupSource {
         settings: settings.clone(),
         cluster: cluster.clone(),
         home: home.clone(),
@@ -57,24 +57,24 @@ pub fn new(
         files: files.clone(),
         alarms: alarms.clone(),
     };
-    Keeper::new(own, settings.backup.clone()).map(Some)
+    BackupTasks::new(source, settings.backup.clone()).map(Some)
 }
 
 /// Starts the backup, archive and scrub threads. Shutdown does not wait for them, because the target may
 /// hang. The next run cleans up whatever they leave behind.
 pub fn start(backups: &Arc<Backups>) -> std::io::Result<()> {
     let keeper = backups.clone();
-    std::thread::Builder::new().name("backup".into()).spawn(move || keeper.keep_backups())?;
+    std::thread::Builder::new().name("backup".into()).spawn(move || keeper.run_backups())?;
     let keeper = backups.clone();
-    std::thread::Builder::new().name("archive".into()).spawn(move || keeper.keep_archive())?;
+    std::thread::Builder::new().name("archive".into()).spawn(move || keeper.run_archive())?;
     let keeper = backups.clone();
-    std::thread::Builder::new().name("archive-files".into()).spawn(move || keeper.keep_files())?;
+    std::thread::Builder::new().name("archive-files".into()).spawn(move || keeper.run_file_archive())?;
     let keeper = backups.clone();
-    std::thread::Builder::new().name("backup-scrub".into()).spawn(move || keeper.keep_scrubbed())?;
+    std::thread::Builder::new().name("backup-scrub".into()).spawn(move || keeper.run_scrubs())?;
     Ok(())
 }
 
-impl LogSource for Own {
+impl LogSource for BackupSource {
     fn applied(&self) -> u64 {
         self.cluster.state().applied().0
     }
@@ -92,13 +92,13 @@ impl LogSource for Own {
     }
 }
 
-impl Source for Own {
+impl Source for BackupSource {
     fn checkpoint(&self, into: &Path) -> Result<(), StorageError> {
         self.home.live().checkpoint(into)
     }
 }
 
-impl tasks::Node for Own {
+impl tasks::Node for BackupSource {
     fn cluster(&self) -> Uuid {
         self.record.cluster
     }
@@ -107,7 +107,7 @@ impl tasks::Node for Own {
         self.cluster.origin().0
     }
 
-    fn sight(&self) -> Sight {
+    fn member_view(&self) -> MemberView {
         let status = self.cluster.status();
         let leader = match status.role {
             Role::Leader { .. } => Some(status.node_id),
@@ -116,14 +116,14 @@ impl tasks::Node for Own {
         };
         // Only a serving node takes part. A node that has not joined yet, or was removed, reports no leader.
         let serving = self.cluster.phases().borrow().is_serving();
-        Sight {
+        MemberView {
             own: status.node_id,
             leader: leader.filter(|_| serving),
             connected: status.members.iter().filter(|m| m.connected).map(|m| m.id).collect(),
         }
     }
 
-    fn facts(&self) -> Facts {
+    fn info(&self) -> BackupInfo {
         let mut software = Vec::new();
         if let Ok(program) = std::env::current_exe() {
             let tool = program.with_file_name("oknoctl");
@@ -140,13 +140,13 @@ impl tasks::Node for Own {
             software.push((name, path.clone()));
         }
         software.retain(|(name, path)| {
-            let there = path.is_file();
-            if !there {
+            let exists = path.is_file();
+            if !exists {
                 tracing::warn!(name, path = %path.display(), "not there, and not in the backup");
             }
-            there
+            exists
         });
-        Facts {
+        BackupInfo {
             cluster_name: self.settings.cluster.name.clone(),
             generation: tasks::Node::generation(self),
             genesis: self.cluster.origin().1,
@@ -168,45 +168,45 @@ impl tasks::Node for Own {
         self.cluster.state().view()
     }
 
-    fn keep_log(&self, behind: u64) {
+    fn retain_log(&self, behind: u64) {
         self.cluster.set_archived(behind);
     }
 
-    fn trouble(&self, trouble: Trouble, reason: Option<String>) {
+    fn alarm(&self, trouble: BackupAlarm, reason: Option<String>) {
         let kind = match trouble {
-            Trouble::Target => kinds::BACKUP_TARGET,
-            Trouble::Failed => kinds::BACKUP_FAILED,
-            Trouble::Overdue => kinds::BACKUP_OVERDUE,
-            Trouble::Damaged => kinds::BACKUP_DAMAGED,
-            Trouble::ArchiveBehind => kinds::ARCHIVE_BEHIND,
+            BackupAlarm::Target => kinds::BACKUP_TARGET,
+            BackupAlarm::Failed => kinds::BACKUP_FAILED,
+            BackupAlarm::Overdue => kinds::BACKUP_OVERDUE,
+            BackupAlarm::Damaged => kinds::BACKUP_DAMAGED,
+            BackupAlarm::ArchiveBehind => kinds::ARCHIVE_BEHIND,
         };
         self.alarms.set(kind, reason);
     }
 }
 
 /// Returns the `okno_backup_…` metrics as pairs of name suffix and value.
-pub fn backup_figures(figures: &Figures) -> Vec<(&'static str, f64)> {
+pub fn backup_metrics(metrics: &Figures) -> Vec<(&'static str, f64)> {
     let mut found = vec![
-        ("last_duration_seconds", figures.last_duration),
-        ("bytes", figures.bytes),
-        ("new_bytes", figures.new_bytes),
-        ("taken_total", figures.taken_total),
-        ("failed_total", figures.failed_total),
+        ("last_duration_seconds", metrics.last_duration),
+        ("bytes", metrics.bytes),
+        ("new_bytes", metrics.new_bytes),
+        ("taken_total", metrics.taken_total),
+        ("failed_total", metrics.failed_total),
     ];
     // The age is omitted until a backup exists, so that an alert can distinguish "no backup" from "fresh
     // backup".
-    found.extend(figures.age.map(|age| ("age_seconds", age)));
-    if let Some(age) = figures.scrub_age {
-        found.extend([("scrub_age_seconds", age), ("damaged_files", figures.damaged)]);
+    found.extend(metrics.age.map(|age| ("age_seconds", age)));
+    if let Some(age) = metrics.scrub_age {
+        found.extend([("scrub_age_seconds", age), ("damaged_files", metrics.damaged)]);
     }
     found
 }
 
 /// Returns the `okno_archive_…` metrics as pairs of name suffix and value.
-pub fn archive_figures(figures: &Figures) -> Vec<(&'static str, f64)> {
+pub fn archive_metrics(metrics: &Figures) -> Vec<(&'static str, f64)> {
     vec![
-        ("lag_seconds", figures.archive_lag),
-        ("index", figures.archived_index),
-        ("writes", figures.archiving),
+        ("lag_seconds", metrics.archive_lag),
+        ("index", metrics.archived_index),
+        ("writes", metrics.archiving),
     ]
 }

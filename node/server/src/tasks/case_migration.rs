@@ -29,35 +29,35 @@ use std::{
 const PAGE: usize = 100;
 /// The pause after a page, as a multiple of the time the page took. This limits the scan to a quarter of one
 /// core.
-const RESTS: u32 = 3;
+const PAUSE_FACTOR: u32 = 3;
 /// The number of cases updated concurrently. It is small so that officers notice no slowdown.
-const AT_ONCE: usize = 4;
-const COMMAND_WITHIN: Duration = Duration::from_secs(5);
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const CONCURRENCY: usize = 4;
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The initial delay before the cases are scanned again. A rescan is needed because an update may arrive by
 /// message, and a case may change during a scan. The delay doubles each time; otherwise one quarantined case
 /// would cause constant full scans.
-const AGAIN_MIN: Duration = Duration::from_secs(10);
-const AGAIN_MAX: Duration = Duration::from_secs(3_600);
+const RESCAN_MIN: Duration = Duration::from_secs(10);
+const RESCAN_MAX: Duration = Duration::from_secs(3_600);
 
 /// One page of a scan: the ids of outdated cases, and the cursor of the next page.
-type Found = Result<(Vec<String>, Option<ListCursor>), StorageError>;
+type CasePage = Result<(Vec<String>, Option<ListCursor>), StorageError>;
 
 /// One kind of case migration: how to find the cases that need it, update them, and record completion.
-struct Chore {
+struct Migration {
     /// Returns the command that records the migration as complete, with its target. Returns `None` if there
     /// is nothing to record.
-    open: fn(&World) -> Option<(EntityRef, AnyCommand)>,
+    completion: fn(&World) -> Option<(EntityRef, AnyCommand)>,
     /// Returns the next page of cases that need the migration.
-    find: fn(&Query, Option<&ListCursor>) -> Found,
+    find: fn(&Query, Option<&ListCursor>) -> CasePage,
     command: case::Command,
     /// The feature level that introduced the migration.
     level: u32,
     name: &'static str,
 }
 
-const LEVEL: Chore = Chore {
-    open: |world| {
+const LEVEL: Migration = Migration {
+    completion: |world| {
         let wanted = world.directory.version() > 0 && world.directory.cases_level() < level::NUMBERS;
         let target = EntityRef { kind: Kind::Directory, id: directory::ENTITY_ID.to_owned() };
         let done = directory::Command::CasesUpToDate { level: level::NUMBERS };
@@ -69,10 +69,10 @@ const LEVEL: Chore = Chore {
     name: "what came with the feature level",
 };
 
-const DAYS: Chore = Chore {
-    open: |world| {
-        let basis = world.catalogue.days_basis(&world.directory);
-        let wanted = world.catalogue.version() > 0 && world.catalogue.days_counted() != Some(basis);
+const DAYS: Migration = Migration {
+    completion: |world| {
+        let basis = world.catalogue.deadline_basis(&world.directory);
+        let wanted = world.catalogue.version() > 0 && world.catalogue.recounted_basis() != Some(basis);
         let target = EntityRef { kind: Kind::Catalogue, id: catalogue::ENTITY_ID.to_owned() };
         wanted.then_some((target, AnyCommand::Catalogue(catalogue::Command::DaysCounted(basis))))
     },
@@ -83,11 +83,11 @@ const DAYS: Chore = Chore {
 };
 
 /// Runs both migrations whenever this node is the leader. Returns when the node stops.
-pub async fn keep(backend: Arc<NodeBackend>) {
-    tokio::join!(look_after(&backend, &LEVEL), look_after(&backend, &DAYS));
+pub async fn run(backend: Arc<NodeBackend>) {
+    tokio::join!(run_migration(&backend, &LEVEL), run_migration(&backend, &DAYS));
 }
 
-async fn look_after(backend: &NodeBackend, chore: &Chore) {
+async fn run_migration(backend: &NodeBackend, migration: &Migration) {
     // The index of the `World` at which there was nothing to migrate.
     let mut idle_at = None;
     // The completion command of the last scan, the time of the next scan, and the current backoff.
@@ -95,9 +95,9 @@ async fn look_after(backend: &NodeBackend, chore: &Chore) {
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
-        if backend.platform.level() < chore.level || !leads(backend) {
+        if backend.platform.level() < migration.level || !is_leader(backend) {
             (idle_at, last) = (None, None);
             continue;
         }
@@ -105,24 +105,24 @@ async fn look_after(backend: &NodeBackend, chore: &Chore) {
         if idle_at == Some(world.index) {
             continue;
         }
-        let Some((target, done)) = (chore.open)(&world) else {
+        let Some((target, done)) = (migration.completion)(&world) else {
             (idle_at, last) = (Some(world.index), None);
             continue;
         };
         let mut backoff = match &last {
             Some((before, at, _)) if *before == done && Instant::now() < *at => continue,
             Some((before, _, backoff)) if *before == done => *backoff,
-            _ => Backoff::new(AGAIN_MIN, AGAIN_MAX),
+            _ => Backoff::new(RESCAN_MIN, RESCAN_MAX),
         };
-        match go_through(backend, chore).await {
+        match migrate_cases(backend, migration).await {
             Ok(0) => {
-                if matches!(tell(backend, target, done.clone()).await, CallResult::Done { .. }) {
-                    tracing::info!(what = chore.name, "every case has it");
+                if matches!(send_command(backend, target, done.clone()).await, CallResult::Done { .. }) {
+                    tracing::info!(what = migration.name, "every case has it");
                 }
             }
-            Ok(found) => tracing::info!(found, what = chore.name, "cases are brought up to date"),
+            Ok(found) => tracing::info!(found, what = migration.name, "cases are brought up to date"),
             Err(error) => {
-                let error = okno_infra::chain(&error);
+                let error = okno_infra::error_chain(&error);
                 tracing::error!(error, "cases cannot be read");
             }
         }
@@ -130,33 +130,38 @@ async fn look_after(backend: &NodeBackend, chore: &Chore) {
     }
 }
 
-fn leads(backend: &NodeBackend) -> bool {
+fn is_leader(backend: &NodeBackend) -> bool {
     backend.cluster.role().leading_term().is_some()
 }
 
 /// Scans all cases and sends the migration command to those that need it. Returns their number. The scan ends
 /// early if the node stops or loses leadership, and the result is then nonzero.
-async fn go_through(backend: &NodeBackend, chore: &Chore) -> Result<usize, StorageError> {
-    let (mut found, mut place) = (0, None);
+async fn migrate_cases(backend: &NodeBackend, migration: &Migration) -> Result<usize, StorageError> {
+    let (mut found, mut cursor) = (0, None);
     loop {
         let began = Instant::now();
-        let (cases, next) = tokio::task::block_in_place(|| (chore.find)(&backend.query, place.as_ref()))?;
-        let rest = began.elapsed() * RESTS;
+        let (cases, next) =
+            tokio::task::block_in_place(|| (migration.find)(&backend.query, cursor.as_ref()))?;
+        let pause = began.elapsed() * PAUSE_FACTOR;
         found += cases.len();
-        let told = cases.into_iter().map(|id| {
-            tell(backend, EntityRef { kind: Kind::Case, id }, AnyCommand::Case(chore.command.clone()))
+        let commands = cases.into_iter().map(|id| {
+            send_command(
+                backend,
+                EntityRef { kind: Kind::Case, id },
+                AnyCommand::Case(migration.command.clone()),
+            )
         });
         // A case that is unreachable or refuses the command is found again by the next scan.
-        stream::iter(told).buffer_unordered(AT_ONCE).for_each(|_| async {}).await;
-        if next.is_none() || backend.stop.is_cancelled() || !leads(backend) {
+        stream::iter(commands).buffer_unordered(CONCURRENCY).for_each(|_| async {}).await;
+        if next.is_none() || backend.stop.is_cancelled() || !is_leader(backend) {
             // An incomplete scan may have missed a case, so it must not return 0.
             return Ok(found + usize::from(next.is_some()));
         }
-        place = next;
-        tokio::time::sleep(rest).await;
+        cursor = next;
+        tokio::time::sleep(pause).await;
     }
 }
 
-async fn tell(backend: &NodeBackend, target: EntityRef, command: AnyCommand) -> CallResult {
-    backend.own_command(target, command, "", COMMAND_WITHIN).await
+async fn send_command(backend: &NodeBackend, target: EntityRef, command: AnyCommand) -> CallResult {
+    backend.internal_command(target, command, "", COMMAND_TIMEOUT).await
 }

@@ -12,7 +12,7 @@ use okno_infra::{
     alarms::{Alarms, kinds::CONNECTOR_FAILS},
     metrics::Sample,
 };
-use okno_settings::{Wrong, section};
+use okno_settings::{InvalidSetting, section};
 use parking_lot::Mutex;
 use std::{
     collections::BTreeMap,
@@ -30,16 +30,16 @@ use tokio::{
 use tokio_util::sync::CancellationToken;
 
 /// The initial delay before a restart. The delay doubles each time, and resets once the connector has run for
-/// [`STEADY`].
-const PAUSE_MIN: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(60);
-const STEADY: Duration = Duration::from_secs(60);
+/// [`STABLE_AFTER`].
+const BACKOFF_MIN: Duration = Duration::from_secs(1);
+const BACKOFF_MAX: Duration = Duration::from_secs(60);
+const STABLE_AFTER: Duration = Duration::from_secs(60);
 /// How long a connector may take to settle its messages after SIGTERM before it is killed.
-const END_WITHIN: Duration = Duration::from_secs(5);
+const STOP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum logged length of an output line, in bytes. Longer lines are truncated.
 const LINE_MAX: usize = 4 * 1024;
 /// The number of consecutive failures that raises the alarm. They take about half a minute.
-const FAILURES_TOLD: u32 = 6;
+const ALARM_FAILURES: u32 = 6;
 
 /// The maximum number of connectors on one host. Each is a separate process.
 const CONNECTORS_MAX: usize = 64;
@@ -54,24 +54,24 @@ section! {
     check = full_path;
 }
 
-fn full_path(connector: &ConnectorSection) -> Result<(), Wrong> {
+fn full_path(connector: &ConnectorSection) -> Result<(), InvalidSetting> {
     if connector.command.first().is_some_and(|program| program.starts_with('/')) {
         return Ok(());
     }
-    Err(Wrong::new("command", "expected a program by its full path"))
+    Err(InvalidSetting::new("command", "expected a program by its full path"))
 }
 
 /// Checks that there are not too many connectors, and that each name is safe to use in logs and metric
 /// labels.
-pub fn check_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> Result<(), Wrong> {
+pub fn check_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> Result<(), InvalidSetting> {
     if names.len() > CONNECTORS_MAX {
-        return Err(Wrong::new("connectors", format!("expected at most {CONNECTORS_MAX}")));
+        return Err(InvalidSetting::new("connectors", format!("expected at most {CONNECTORS_MAX}")));
     }
     let legal = |letter: char| letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-' | '_');
     for name in names {
         if name.is_empty() || name.len() > 64 || !name.chars().all(legal) {
             let detail = format!("{name:?}: expected a name of 1 to 64 of a-z, 0-9, '.', '-', '_'");
-            return Err(Wrong::new("connectors", detail));
+            return Err(InvalidSetting::new("connectors", detail));
         }
     }
     Ok(())
@@ -80,42 +80,46 @@ pub fn check_names<'a>(names: impl ExactSizeIterator<Item = &'a String>) -> Resu
 /// The status of all connectors of this node. It is stored in one place because they share one alarm.
 pub struct Connectors {
     alarms: Arc<Alarms>,
-    shown: Mutex<BTreeMap<String, Shown>>,
+    statuses: Mutex<BTreeMap<String, ConnectorStatus>>,
 }
 
 #[derive(Debug, Clone, Copy, Default)]
-struct Shown {
+struct ConnectorStatus {
     running: bool,
     /// The number of starts, including those that failed.
     starts: u64,
-    /// The number of consecutive runs that ended within [`STEADY`].
+    /// The number of consecutive runs that ended within [`STABLE_AFTER`].
     failures: u32,
 }
 
 impl Connectors {
     pub fn new(alarms: Arc<Alarms>) -> Self {
-        Self { alarms, shown: Mutex::default() }
+        Self { alarms, statuses: Mutex::default() }
     }
 
-    fn note(&self, name: &str, change: impl FnOnce(&mut Shown)) {
-        let mut shown = self.shown.lock();
-        change(shown.entry(name.to_owned()).or_default());
-        let failing: Vec<&str> = shown
+    fn update(&self, name: &str, change: impl FnOnce(&mut ConnectorStatus)) {
+        let mut statuses = self.statuses.lock();
+        change(statuses.entry(name.to_owned()).or_default());
+        let failing: Vec<&str> = statuses
             .iter()
-            .filter(|(_, of)| of.failures >= FAILURES_TOLD)
+            .filter(|(_, status)| status.failures >= ALARM_FAILURES)
             .map(|(name, _)| name.as_str())
             .collect();
         let reason = format!("connectors that end again and again: {}", failing.join(", "));
         self.alarms.set(CONNECTOR_FAILS, (!failing.is_empty()).then_some(reason));
     }
 
-    pub fn figures(&self) -> Vec<Sample> {
-        let shown = self.shown.lock();
-        let samples = shown.iter().flat_map(|(name, of)| {
+    pub fn metrics(&self) -> Vec<Sample> {
+        let statuses = self.statuses.lock();
+        let samples = statuses.iter().flat_map(|(name, status)| {
             let label = format!("connector=\"{name}\"");
             [
-                Sample::labelled("okno_connector_running", label.clone(), f64::from(u8::from(of.running))),
-                Sample::labelled("okno_connector_starts_total", label, of.starts as f64),
+                Sample::labelled(
+                    "okno_connector_running",
+                    label.clone(),
+                    f64::from(u8::from(status.running)),
+                ),
+                Sample::labelled("okno_connector_starts_total", label, status.starts as f64),
             ]
         });
         samples.collect()
@@ -129,7 +133,7 @@ struct Pauses(Backoff);
 impl Pauses {
     /// Returns the delay before restarting a process that ran for `ran`.
     fn next(&mut self, ran: Duration) -> Duration {
-        if ran >= STEADY {
+        if ran >= STABLE_AFTER {
             self.0.reset();
         }
         self.0.next_delay()
@@ -146,23 +150,23 @@ pub async fn keep(
     if section.command.is_empty() {
         return;
     }
-    let parent = match Parent::start() {
+    let parent = match Spawner::start() {
         Ok(parent) => parent,
         Err(error) => {
             tracing::error!(connector = name, %error, "a connector has no thread to be started from");
             return;
         }
     };
-    let mut pauses = Pauses(Backoff::new(PAUSE_MIN, PAUSE_MAX));
+    let mut backoff = Pauses(Backoff::new(BACKOFF_MIN, BACKOFF_MAX));
     while !stop.is_cancelled() {
         let began = Instant::now();
-        connectors.note(&name, |shown| shown.starts += 1);
+        connectors.update(&name, |statuses| statuses.starts += 1);
         match parent.start_one(&section.command).await {
             Ok(child) => {
                 tracing::info!(connector = name, id = child.id(), "a connector was started");
-                connectors.note(&name, |shown| shown.running = true);
-                run(&name, child, &connectors, &stop).await;
-                connectors.note(&name, |shown| shown.running = false);
+                connectors.update(&name, |statuses| statuses.running = true);
+                supervise(&name, child, &connectors, &stop).await;
+                connectors.update(&name, |statuses| statuses.running = false);
             }
             Err(error) => tracing::error!(connector = name, %error, "a connector cannot be started"),
         }
@@ -170,46 +174,46 @@ pub async fn keep(
             return;
         }
         let ran = began.elapsed();
-        if ran < STEADY {
-            connectors.note(&name, |shown| shown.failures = shown.failures.saturating_add(1));
+        if ran < STABLE_AFTER {
+            connectors.update(&name, |statuses| statuses.failures = statuses.failures.saturating_add(1));
         }
         tokio::select! {
             () = stop.cancelled() => return,
-            () = tokio::time::sleep(pauses.next(ran)) => {}
+            () = tokio::time::sleep(backoff.next(ran)) => {}
         }
     }
 }
 
 /// A request to the spawning thread: the command line, and the channel for the started process.
-type Order = (Vec<String>, oneshot::Sender<io::Result<Child>>);
+type SpawnRequest = (Vec<String>, oneshot::Sender<io::Result<Child>>);
 
 /// A dedicated thread that spawns a connector's processes. The kernel kills a child when the thread that
 /// spawned it exits, so the thread must outlive the child. A Tokio worker may not: after `block_in_place` it
 /// hands over its work and can exit.
-struct Parent {
-    orders: mpsc::Sender<Order>,
+struct Spawner {
+    requests: mpsc::Sender<SpawnRequest>,
 }
 
-impl Parent {
+impl Spawner {
     fn start() -> io::Result<Self> {
-        let (orders, taken) = mpsc::channel::<Order>();
+        let (requests, receiver) = mpsc::channel::<SpawnRequest>();
         let runtime = tokio::runtime::Handle::current();
         std::thread::Builder::new().name("connector".to_owned()).spawn(move || {
             let _within = runtime.enter();
             // The loop ends when the supervising task drops the sender. The task has waited for its last
             // child by then.
-            for (command, told) in taken {
+            for (command, reply) in receiver {
                 // If the receiver is gone, the child is dropped, which kills it.
-                let _ = told.send(start(&command));
+                let _ = reply.send(start(&command));
             }
         })?;
-        Ok(Self { orders })
+        Ok(Self { requests })
     }
 
     async fn start_one(&self, command: &[String]) -> io::Result<Child> {
-        let (told, started) = oneshot::channel();
+        let (reply, started) = oneshot::channel();
         let gone = || io::Error::other("the thread that starts connectors is gone");
-        self.orders.send((command.to_vec(), told)).map_err(|_| gone())?;
+        self.requests.send((command.to_vec(), reply)).map_err(|_| gone())?;
         started.await.map_err(|_| gone())?
     }
 }
@@ -230,14 +234,14 @@ fn start(command: &[String]) -> io::Result<Child> {
     Command::from(command).kill_on_drop(true).spawn()
 }
 
-async fn run(name: &str, mut child: Child, connectors: &Connectors, stop: &CancellationToken) {
+async fn supervise(name: &str, mut child: Child, connectors: &Connectors, stop: &CancellationToken) {
     let lines = [
         child.stdout.take().map(|out| tokio::spawn(log(name.to_owned(), out))),
         child.stderr.take().map(|out| tokio::spawn(log(name.to_owned(), out))),
     ];
     let steady = async {
-        tokio::time::sleep(STEADY).await;
-        connectors.note(name, |shown| shown.failures = 0);
+        tokio::time::sleep(STABLE_AFTER).await;
+        connectors.update(name, |statuses| statuses.failures = 0);
         std::future::pending::<()>().await;
     };
     tokio::select! {
@@ -248,7 +252,7 @@ async fn run(name: &str, mut child: Child, connectors: &Connectors, stop: &Cance
         () = steady => {}
         () = stop.cancelled() => {
             terminate(&child);
-            if tokio::time::timeout(END_WITHIN, child.wait()).await.is_err() {
+            if tokio::time::timeout(STOP_TIMEOUT, child.wait()).await.is_err() {
                 tracing::warn!(connector = name, "a connector did not end in time and is killed");
                 if let Err(error) = child.kill().await {
                     tracing::error!(connector = name, %error, "a connector cannot be killed");
@@ -273,17 +277,17 @@ async fn log(connector: String, mut from: impl AsyncRead + Unpin) {
         };
         for byte in &piece[..read] {
             if *byte == b'\n' {
-                tell(&connector, &line);
+                log_line(&connector, &line);
                 line.clear();
             } else if line.len() < LINE_MAX {
                 line.push(*byte);
             }
         }
     }
-    tell(&connector, &line);
+    log_line(&connector, &line);
 }
 
-fn tell(connector: &str, line: &[u8]) {
+fn log_line(connector: &str, line: &[u8]) {
     if !line.is_empty() {
         tracing::info!(target: "okno::connector", connector, "{}", String::from_utf8_lossy(line));
     }
@@ -348,9 +352,9 @@ mod tests {
         Arc::new(Connectors::new(Arc::default()))
     }
 
-    fn figure(connectors: &Connectors, family: &str) -> f64 {
-        let figures = connectors.figures();
-        figures.iter().find(|sample| sample.name == family).map_or(-1.0, |sample| sample.value)
+    fn metric(connectors: &Connectors, family: &str) -> f64 {
+        let metrics = connectors.metrics();
+        metrics.iter().find(|sample| sample.name == family).map_or(-1.0, |sample| sample.value)
     }
 
     fn shell(script: &str) -> ConnectorSection {
@@ -379,18 +383,18 @@ mod tests {
             ended = ended.display(),
         );
         let stop = CancellationToken::new();
-        let shown = connectors();
-        let keeper = tokio::spawn(keep("egrn".into(), shell(&script), shown.clone(), stop.clone()));
+        let statuses = connectors();
+        let task = tokio::spawn(keep("egrn".into(), shell(&script), statuses.clone(), stop.clone()));
         let count = || std::fs::read_to_string(&starts).map_or(0, |text| text.lines().count());
         until("it is started again", || count() == 2).await;
         until("it listens", || listens.exists()).await;
-        until("it is told", || figure(&shown, "okno_connector_running") == 1.0).await;
+        until("it is told", || metric(&statuses, "okno_connector_running") == 1.0).await;
         stop.cancel();
-        keeper.await.expect("the keeper ends");
+        task.await.expect("the keeper ends");
         assert!(ended.exists(), "it was asked, not killed");
         assert_eq!(count(), 2);
-        assert_eq!(figure(&shown, "okno_connector_starts_total"), 2.0);
-        assert_eq!(figure(&shown, "okno_connector_running"), 0.0);
+        assert_eq!(metric(&statuses, "okno_connector_starts_total"), 2.0);
+        assert_eq!(metric(&statuses, "okno_connector_running"), 0.0);
     }
 
     #[tokio::test(flavor = "multi_thread")]
@@ -402,32 +406,32 @@ mod tests {
             ready.display()
         );
         let stop = CancellationToken::new();
-        let keeper = tokio::spawn(keep("deaf".into(), shell(&script), connectors(), stop.clone()));
+        let task = tokio::spawn(keep("deaf".into(), shell(&script), connectors(), stop.clone()));
         until("it runs", || ready.exists()).await;
         let pid = std::fs::read_to_string(&ready).expect("its process id");
         let process = std::path::Path::new("/proc").join(pid.trim());
         assert!(process.exists());
         stop.cancel();
-        tokio::time::timeout(END_WITHIN * 3, keeper).await.expect("in time").expect("the task ends");
+        tokio::time::timeout(STOP_TIMEOUT * 3, task).await.expect("in time").expect("the task ends");
         until("the process is gone", || !process.exists()).await;
     }
 
     #[test]
     fn pauses_double_up_to_a_minute_and_begin_anew_after_a_steady_run() {
-        let mut pauses = Pauses(Backoff::new(PAUSE_MIN, PAUSE_MAX));
+        let mut backoff = Pauses(Backoff::new(BACKOFF_MIN, BACKOFF_MAX));
         let soon = Duration::from_millis(10);
-        let seconds: Vec<u64> = (0..8).map(|_| pauses.next(soon).as_secs()).collect();
+        let seconds: Vec<u64> = (0..8).map(|_| backoff.next(soon).as_secs()).collect();
         assert_eq!(seconds, [1, 2, 4, 8, 16, 32, 60, 60]);
-        assert_eq!(pauses.next(STEADY), PAUSE_MIN);
-        assert_eq!(pauses.next(soon), PAUSE_MIN * 2);
+        assert_eq!(backoff.next(STABLE_AFTER), BACKOFF_MIN);
+        assert_eq!(backoff.next(soon), BACKOFF_MIN * 2);
     }
 
     #[test]
     fn who_fails_again_and_again_is_told_of_until_it_is_steady() {
         let alarms = Arc::new(Alarms::default());
         let connectors = Connectors::new(alarms.clone());
-        let fail = |name: &str| connectors.note(name, |shown| shown.failures += 1);
-        for _ in 1..FAILURES_TOLD {
+        let fail = |name: &str| connectors.update(name, |statuses| statuses.failures += 1);
+        for _ in 1..ALARM_FAILURES {
             fail("egrn");
             fail("fns");
         }
@@ -436,28 +440,25 @@ mod tests {
         let reason = || alarms.list().first().map(|standing| standing.alarm.reason.clone());
         assert_eq!(reason().as_deref(), Some("connectors that end again and again: egrn"));
         fail("fns");
-        connectors.note("egrn", |shown| shown.failures = 0);
+        connectors.update("egrn", |statuses| statuses.failures = 0);
         assert_eq!(reason().as_deref(), Some("connectors that end again and again: fns"));
-        connectors.note("fns", |shown| shown.failures = 0);
+        connectors.update("fns", |statuses| statuses.failures = 0);
         assert!(alarms.list().is_empty());
-        for sample in connectors.figures() {
+        for sample in connectors.metrics() {
             assert!(okno_infra::metrics::catalogue::find(&sample.name).is_some(), "{}", sample.name);
         }
     }
 
     #[tokio::test(flavor = "multi_thread")]
     async fn a_program_that_is_not_there_hinders_nobody() {
-        let (stop, shown) = (CancellationToken::new(), connectors());
+        let (stop, statuses) = (CancellationToken::new(), connectors());
         let section = ConnectorSection { command: vec!["/nowhere/okno-https".into()] };
-        let keeper = tokio::spawn(keep("absent".into(), section, shown.clone(), stop.clone()));
-        until("it is tried again", || figure(&shown, "okno_connector_starts_total") >= 2.0).await;
-        assert_eq!(figure(&shown, "okno_connector_running"), 0.0);
+        let task = tokio::spawn(keep("absent".into(), section, statuses.clone(), stop.clone()));
+        until("it is tried again", || metric(&statuses, "okno_connector_starts_total") >= 2.0).await;
+        assert_eq!(metric(&statuses, "okno_connector_running"), 0.0);
         stop.cancel();
         // The task is cancelled during a restart delay.
-        tokio::time::timeout(Duration::from_secs(5), keeper)
-            .await
-            .expect("at once")
-            .expect("the keeper ends");
+        tokio::time::timeout(Duration::from_secs(5), task).await.expect("at once").expect("the keeper ends");
     }
 
     /// A Tokio worker that blocks in place hands over its work and later exits. This must not kill the
@@ -471,21 +472,21 @@ mod tests {
             .enable_all()
             .build()
             .expect("a runtime");
-        let (stop, shown) = (CancellationToken::new(), connectors());
-        let keeper = keep("egrn".into(), shell("exec sleep 600"), shown.clone(), stop.clone());
-        let keeper = runtime.spawn(keeper);
+        let (stop, statuses) = (CancellationToken::new(), connectors());
+        let task = keep("egrn".into(), shell("exec sleep 600"), statuses.clone(), stop.clone());
+        let task = runtime.spawn(task);
         runtime.block_on(async {
-            until("it runs", || figure(&shown, "okno_connector_running") == 1.0).await;
+            until("it runs", || metric(&statuses, "okno_connector_running") == 1.0).await;
             for _ in 0..3 {
                 let blocked =
                     async move { tokio::task::block_in_place(|| std::thread::sleep(keep_alive * 5)) };
                 tokio::spawn(blocked).await.expect("it does not panic");
                 tokio::time::sleep(keep_alive * 5).await;
             }
-            assert_eq!(figure(&shown, "okno_connector_running"), 1.0);
-            assert_eq!(figure(&shown, "okno_connector_starts_total"), 1.0, "never started again");
+            assert_eq!(metric(&statuses, "okno_connector_running"), 1.0);
+            assert_eq!(metric(&statuses, "okno_connector_starts_total"), 1.0, "never started again");
             stop.cancel();
-            keeper.await.expect("the keeper ends");
+            task.await.expect("the keeper ends");
         });
     }
 }

@@ -16,7 +16,9 @@ use okno_cluster::{
     api::{Proposer, Role},
 };
 use okno_infra::alarms::{Alarms, kinds};
-use okno_ops::disk::{DiskSection, Gauge, Level, Room, Slowness, cluster_level, successor};
+use okno_ops::disk::{
+    DiskSection, DiskSpace, Level, LevelTracker, SlowDiskDetector, cluster_level, successor,
+};
 use okno_runtime::intake::{self, Intake, Reason};
 use std::{
     collections::BTreeSet,
@@ -34,18 +36,18 @@ use tokio_util::sync::CancellationToken;
 
 /// The interval between disk checks. A disk takes minutes to fill, and the thresholds allow for one second of
 /// writes.
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The minimum interval between leadership transfers. The new leader needs time to report the state of its
 /// own disk.
-const HAND_OVER_EVERY: Duration = Duration::from_secs(10);
+const TRANSFER_INTERVAL: Duration = Duration::from_secs(10);
 /// The name of the reserve file in the data directory.
 const RESERVE: &str = "reserve";
 /// The reserve is limited to the size of the file system divided by this number.
-const RESERVE_PART_MAX: u64 = 100;
+const RESERVE_DIVISOR: u64 = 100;
 
 /// The disk metrics, as of the last check.
 #[derive(Debug, Default)]
-pub struct Figures {
+pub struct DiskMetrics {
     free: AtomicU64,
     total: AtomicU64,
     level: AtomicU64,
@@ -53,11 +55,11 @@ pub struct Figures {
     slow: AtomicBool,
 }
 
-impl Figures {
+impl DiskMetrics {
     /// Returns the metrics as pairs of name suffix and value. `level` ranges from 0 (fine) to 3 (writes are
     /// stopped).
     pub fn list(&self) -> Vec<(&'static str, f64)> {
-        let of = |figure: &AtomicU64| figure.load(Relaxed) as f64;
+        let of = |metric: &AtomicU64| metric.load(Relaxed) as f64;
         vec![
             ("free_bytes", of(&self.free)),
             ("size_bytes", of(&self.total)),
@@ -69,18 +71,18 @@ impl Figures {
 }
 
 /// The dependencies of the disk task.
-pub struct Parts {
+pub struct DiskTask {
     pub cluster: Arc<ClusterHandle>,
     pub alarms: Arc<Alarms>,
     pub intake: Arc<Intake>,
     pub directory: PathBuf,
     pub settings: DiskSection,
-    pub figures: Arc<Figures>,
+    pub metrics: Arc<DiskMetrics>,
     pub stop: CancellationToken,
 }
 
-fn room(directory: &Path) -> io::Result<Room> {
-    okno_infra::disk::free_and_total_bytes(directory).map(|(free, total)| Room { free, total })
+fn room(directory: &Path) -> io::Result<DiskSpace> {
+    okno_infra::disk::free_and_total_bytes(directory).map(|(free, total)| DiskSpace { free, total })
 }
 
 /// A preallocated file that is deleted to free space when the disk is full.
@@ -96,7 +98,7 @@ impl Reserve {
 
     /// Returns the size that the reserve should have on a file system of `total` bytes.
     fn size(&self, total: u64) -> u64 {
-        self.wanted.min(total / RESERVE_PART_MAX)
+        self.wanted.min(total / RESERVE_DIVISOR)
     }
 
     fn held(&self) -> u64 {
@@ -111,7 +113,7 @@ impl Reserve {
     }
 
     #[allow(unsafe_code)]
-    fn take(&self, size: u64) -> io::Result<()> {
+    fn allocate(&self, size: u64) -> io::Result<()> {
         let file: File = OpenOptions::new().create(true).truncate(false).write(true).open(&self.path)?;
         let length = libc::off_t::try_from(size).map_err(io::Error::other)?;
         // SAFETY: `file` keeps the descriptor open during the call, which does not access our memory.
@@ -126,7 +128,7 @@ impl Reserve {
 
 /// Deletes the reserve file if the disk is full. Call it before opening the database, because recovery needs
 /// space to write its log.
-pub fn make_room(directory: &Path, settings: &DiskSection) {
+pub fn release_reserve_if_full(directory: &Path, settings: &DiskSection) {
     let reserve = Reserve::new(directory, settings);
     let full = room(directory).is_ok_and(|room| room.free < settings.stop.of(room.total));
     if full && reserve.held() > 0 {
@@ -139,54 +141,58 @@ pub fn make_room(directory: &Path, settings: &DiskSection) {
 
 /// Measures the free space, and allocates or deletes the reserve accordingly. Returns the space, the fill
 /// level and the reserve's current size.
-fn look(directory: &Path, reserve: &Reserve, gauge: &mut Gauge) -> io::Result<(Room, Level, u64)> {
+fn check_space(
+    directory: &Path,
+    reserve: &Reserve,
+    gauge: &mut LevelTracker,
+) -> io::Result<(DiskSpace, Level, u64)> {
     let mut room = room(directory)?;
     let (size, held) = (reserve.size(room.total), reserve.held());
     room.free = room.free.saturating_sub(size.saturating_sub(held));
-    let level = gauge.look(room);
+    let level = gauge.update(room);
     if level == Level::Stop && held > 0 {
         reserve.release()?;
     } else if level == Level::Fine && held != size && size > 0 {
-        reserve.take(size)?;
+        reserve.allocate(size)?;
     }
     Ok((room, level, reserve.held()))
 }
 
 /// Monitors the disk until the node stops.
-pub async fn keep(parts: Parts) {
-    let mut gauge = Gauge::new(parts.settings.clone());
-    let mut slowness = Slowness::default();
+pub async fn run(task: DiskTask) {
+    let mut gauge = LevelTracker::new(task.settings.clone());
+    let mut slowness = SlowDiskDetector::default();
     let mut handed_over: Option<Instant> = None;
-    let mut every = tokio::time::interval(LOOK_EVERY);
+    let mut every = tokio::time::interval(POLL_INTERVAL);
     every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
         tokio::select! {
-            () = parts.stop.cancelled() => return,
+            () = task.stop.cancelled() => return,
             _ = every.tick() => {}
         }
-        let (directory, settings) = (parts.directory.clone(), parts.settings.clone());
+        let (directory, settings) = (task.directory.clone(), task.settings.clone());
         // A hung file system must not block a network thread.
-        let looked = tokio::task::spawn_blocking(move || {
-            let found = look(&directory, &Reserve::new(&directory, &settings), &mut gauge);
+        let checked = tokio::task::spawn_blocking(move || {
+            let found = check_space(&directory, &Reserve::new(&directory, &settings), &mut gauge);
             (gauge, found)
         });
-        let Ok((after, found)) = looked.await else { return };
+        let Ok((after, found)) = checked.await else { return };
         gauge = after;
         match found {
-            Ok((room, level, reserve)) => parts.tell(room, level, reserve),
+            Ok((room, level, reserve)) => task.report_space(room, level, reserve),
             Err(error) => tracing::warn!(%error, "the disk's room cannot be told"),
         }
-        let (slow_appends, now) = parts.cluster.disk_slow();
-        let slow = slowness.look(slow_appends, now);
-        parts.tell_slow(slow, slow_appends);
-        let voters = parts.voters();
+        let (slow_appends, now) = task.cluster.disk_slow();
+        let slow = slowness.update(slow_appends, now);
+        task.report_slow(slow, slow_appends);
+        let voters = task.voters();
         let own = gauge.level();
-        parts.open_and_close(own, &voters);
-        if handed_over.is_none_or(|at| at.elapsed() >= HAND_OVER_EVERY)
-            && let Some(to) = parts.successor(own, slow, &voters)
+        task.update_intake(own, &voters);
+        if handed_over.is_none_or(|at| at.elapsed() >= TRANSFER_INTERVAL)
+            && let Some(to) = task.successor(own, slow, &voters)
         {
             handed_over = Some(Instant::now());
-            match parts.cluster.transfer_leader(Some(to)).await {
+            match task.cluster.transfer_leader(Some(to)).await {
                 Ok(to) => {
                     tracing::warn!(to, level = %own, slow, "leadership went to a member with a better disk")
                 }
@@ -205,13 +211,13 @@ struct DiskReport {
     slow: bool,
 }
 
-impl Parts {
-    fn tell(&self, room: Room, level: Level, reserve: u64) {
-        self.figures.free.store(room.free, Relaxed);
-        self.figures.total.store(room.total, Relaxed);
-        self.figures.level.store(level as u64, Relaxed);
-        self.figures.reserve.store(reserve, Relaxed);
-        let stands = match level {
+impl DiskTask {
+    fn report_space(&self, room: DiskSpace, level: Level, reserve: u64) {
+        self.metrics.free.store(room.free, Relaxed);
+        self.metrics.total.store(room.total, Relaxed);
+        self.metrics.level.store(level as u64, Relaxed);
+        self.metrics.reserve.store(reserve, Relaxed);
+        let active = match level {
             Level::Fine => None,
             Level::Low => Some(kinds::DISK_LOW),
             Level::StopNew => Some(kinds::DISK_FULL),
@@ -220,13 +226,13 @@ impl Parts {
         let mib = |bytes: u64| bytes >> 20;
         for kind in [kinds::DISK_LOW, kinds::DISK_FULL, kinds::DISK_STOPPED] {
             let reason = format!("{} of {} MiB are free", mib(room.free), mib(room.total));
-            self.alarms.set(kind, (stands == Some(kind)).then_some(reason));
+            self.alarms.set(kind, (active == Some(kind)).then_some(reason));
         }
         self.cluster.set_disk_stopped(level == Level::Stop);
     }
 
-    fn tell_slow(&self, slow: bool, appends: u64) {
-        self.figures.slow.store(slow, Relaxed);
+    fn report_slow(&self, slow: bool, appends: u64) {
+        self.metrics.slow.store(slow, Relaxed);
         let reason = || format!("an append took too long within the last minute; {appends} since the start");
         self.alarms.set(kinds::DISK_SLOW, slow.then(reason));
     }
@@ -238,26 +244,26 @@ impl Parts {
         let own = self.cluster.node_id();
         let voters: BTreeSet<u64> = self.cluster.members().voters().collect();
         let others = all.iter().filter(|member| member.node != own && voters.contains(&member.node));
-        let said = others.map(|member| {
-            let stands = |kind: &str| member.alarms.iter().any(|alarm| alarm.kind == kind);
-            let level = if stands(kinds::DISK_STOPPED) {
+        let report = others.map(|member| {
+            let active = |kind: &str| member.alarms.iter().any(|alarm| alarm.kind == kind);
+            let level = if active(kinds::DISK_STOPPED) {
                 Level::Stop
-            } else if stands(kinds::DISK_FULL) {
+            } else if active(kinds::DISK_FULL) {
                 Level::StopNew
-            } else if stands(kinds::DISK_LOW) {
+            } else if active(kinds::DISK_LOW) {
                 Level::Low
             } else {
                 Level::Fine
             };
-            DiskReport { node: member.node, level, slow: stands(kinds::DISK_SLOW) }
+            DiskReport { node: member.node, level, slow: active(kinds::DISK_SLOW) }
         });
-        said.collect()
+        report.collect()
     }
 
     /// Sets the intake level from the voters' disk levels. A follower does so too, so that its intake is
     /// correct if it becomes leader.
-    fn open_and_close(&self, own: Level, others: &[DiskReport]) {
-        let mut voters: Vec<Level> = others.iter().map(|said| said.level).collect();
+    fn update_intake(&self, own: Level, others: &[DiskReport]) {
+        let mut voters: Vec<Level> = others.iter().map(|report| report.level).collect();
         voters.push(own);
         // Voters that have not reported yet count as fine.
         voters.resize(voters.len().max(self.cluster.members().voters().count()), Level::Fine);
@@ -281,8 +287,8 @@ impl Parts {
         let status = self.cluster.status();
         let reached =
             |node: u64| status.members.iter().any(|m| m.id == node && m.connected && !m.quarantined);
-        let fast = others.iter().filter(|said| !said.slow && reached(said.node));
-        let fast: Vec<(u64, Level)> = fast.map(|said| (said.node, said.level)).collect();
+        let fast = others.iter().filter(|report| !report.slow && reached(report.node));
+        let fast: Vec<(u64, Level)> = fast.map(|report| (report.node, report.level)).collect();
         successor(own, slow, &fast)
     }
 }
@@ -299,15 +305,16 @@ mod tests {
         let reserve = Reserve::new(root.path(), &section);
         let tight = |percent| {
             let all = Threshold { percent, bytes: bytesize::ByteSize(u64::MAX) };
-            Gauge::new(DiskSection { warn: all, stop_new: all, stop: all, ..section.clone() })
+            LevelTracker::new(DiskSection { warn: all, stop_new: all, stop: all, ..section.clone() })
         };
-        let (room, level, held) = look(root.path(), &reserve, &mut tight(0.0)).expect("a file system");
+        let (room, level, held) = check_space(root.path(), &reserve, &mut tight(0.0)).expect("a file system");
         assert!(room.total > 0 && room.free <= room.total);
         assert_eq!((level, held), (Level::Fine, 64 * 1024));
-        let (full, level, held) = look(root.path(), &reserve, &mut tight(100.0)).expect("a file system");
+        let (full, level, held) =
+            check_space(root.path(), &reserve, &mut tight(100.0)).expect("a file system");
         assert_eq!((level, held), (Level::Stop, 0));
         assert!(full.total == room.total);
-        let (_, level, held) = look(root.path(), &reserve, &mut tight(0.0)).expect("a file system");
+        let (_, level, held) = check_space(root.path(), &reserve, &mut tight(0.0)).expect("a file system");
         assert_eq!((level, held), (Level::Fine, 64 * 1024));
     }
 
@@ -317,11 +324,11 @@ mod tests {
         let all = Threshold { percent: 100.0, bytes: bytesize::ByteSize(u64::MAX) };
         let full = DiskSection { stop: all, reserve: bytesize::ByteSize::kib(64), ..DiskSection::default() };
         let reserve = Reserve::new(root.path(), &full);
-        reserve.take(64 * 1024).expect("room");
+        reserve.allocate(64 * 1024).expect("room");
         let room = DiskSection { stop: Threshold { percent: 0.0, ..all }, ..full.clone() };
-        make_room(root.path(), &room);
+        release_reserve_if_full(root.path(), &room);
         assert_eq!(reserve.held(), 64 * 1024);
-        make_room(root.path(), &full);
+        release_reserve_if_full(root.path(), &full);
         assert_eq!(reserve.held(), 0);
     }
 }

@@ -21,85 +21,85 @@ use std::{
     time::{Duration, Instant},
 };
 
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The number of journal entries read per page.
 const PAGE: usize = 1_024;
 /// The pause after a page, as a multiple of the time the read took. This limits reading to a quarter of one
 /// core.
-const RESTS: u32 = 3;
+const PAUSE_FACTOR: u32 = 3;
 /// The number of irrelevant entries after which the cursor advances without any items. Advancing it writes a
 /// journal entry too.
 const IDLE_ENTRIES: u64 = 10_000;
-const COMMAND_WITHIN: Duration = Duration::from_secs(5);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The alarm is raised when an undelivered event is this old, or when a feed has been blocked for
 /// `STUCK_FOR`.
 const BEHIND_MS: i64 = 4 * HOUR_MS;
 const STUCK_FOR: Duration = Duration::from_secs(600);
 
-struct Follower {
+struct FeedReader {
     source: Source,
     /// A cursor value, and the index up to which the journal after that cursor has nothing for the feed.
-    passed: (u64, u64),
+    scanned: (u64, u64),
     stuck_since: Option<Instant>,
     /// The alarm text for this feed, if it is behind or blocked.
-    trouble: Option<String>,
+    alarm: Option<String>,
 }
 
 /// Fills all feeds whenever this node is the leader. Returns when the node stops.
-pub async fn keep(backend: Arc<NodeBackend>, alarms: Arc<Alarms>) {
-    let mut followers =
-        Source::ALL.map(|source| Follower { source, passed: (0, 0), stuck_since: None, trouble: None });
-    let mut pause = LOOK_EVERY;
+pub async fn run(backend: Arc<NodeBackend>, alarms: Arc<Alarms>) {
+    let mut readers =
+        Source::ALL.map(|source| FeedReader { source, scanned: (0, 0), stuck_since: None, alarm: None });
+    let mut pause = POLL_INTERVAL;
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
             () = tokio::time::sleep(pause) => {}
         }
-        pause = LOOK_EVERY;
+        pause = POLL_INTERVAL;
         let leads =
             backend.platform.level() >= level::STATE && backend.cluster.role().leading_term().is_some();
-        for follower in &mut followers {
-            follower.trouble = None;
+        for reader in &mut readers {
+            reader.alarm = None;
             if !leads {
-                follower.stuck_since = None;
+                reader.stuck_since = None;
                 continue;
             }
-            match follower.turn(&backend).await {
+            match reader.send_batch(&backend).await {
                 Ok(again) => {
-                    follower.stuck_since = None;
+                    reader.stuck_since = None;
                     pause = pause.min(again);
                 }
-                Err(why) => follower.stuck(&why),
+                Err(why) => reader.stuck(&why),
             }
         }
-        let troubles: Vec<_> = followers.iter().filter_map(|follower| follower.trouble.as_deref()).collect();
-        alarms.set(FEED_BEHIND, (!troubles.is_empty()).then(|| troubles.join("; ")));
+        let reasons: Vec<_> = readers.iter().filter_map(|reader| reader.alarm.as_deref()).collect();
+        alarms.set(FEED_BEHIND, (!reasons.is_empty()).then(|| reasons.join("; ")));
     }
 }
 
-impl Follower {
+impl FeedReader {
     /// Sends one batch to the feed, and returns the delay before the next one.
-    async fn turn(&mut self, backend: &NodeBackend) -> Result<Duration, String> {
+    async fn send_batch(&mut self, backend: &NodeBackend) -> Result<Duration, String> {
         let began = Instant::now();
         let read = tokio::task::block_in_place(|| self.read(backend));
-        let rest = began.elapsed() * RESTS;
-        let Some((batch, applied, stall)) = read.map_err(|error| okno_infra::chain(&error))? else {
-            return Ok(LOOK_EVERY);
+        let rest = began.elapsed() * PAUSE_FACTOR;
+        let Some((batch, applied, stall)) = read.map_err(|error| okno_infra::error_chain(&error))? else {
+            return Ok(POLL_INTERVAL);
         };
         let through = batch.through;
         if batch.items.is_empty() && batch.visits.is_empty() && through - batch.after < IDLE_ENTRIES {
-            self.passed = (batch.after, through);
+            self.scanned = (batch.after, through);
         } else {
             let take = AnyCommand::Feed(Command::Take(Box::new(batch)));
-            match backend.own_command(self.source.entity(), take, "", COMMAND_WITHIN).await {
+            match backend.internal_command(self.source.entity(), take, "", COMMAND_TIMEOUT).await {
                 CallResult::Done { reply: AnyReply::Feed(Reply::Taken(true)), .. } => {}
                 // The next read of the cursor shows whether the batch was accepted.
-                CallResult::Done { .. } => return Ok(LOOK_EVERY),
+                CallResult::Done { .. } => return Ok(POLL_INTERVAL),
                 CallResult::Refused(refusal) => return Err(refusal.reason),
                 CallResult::NotApplied { reason, .. } | CallResult::Unknown { reason } => return Err(reason),
             }
         }
-        stall.map_or(Ok(if through < applied { rest } else { LOOK_EVERY }), Err)
+        stall.map_or(Ok(if through < applied { rest } else { POLL_INTERVAL }), Err)
     }
 
     /// Returns the next batch, the journal's last applied index, and the reason if the batch ended early.
@@ -111,13 +111,13 @@ impl Follower {
         let age_ms = age_ms(&root, &snapshot);
         if age_ms > BEHIND_MS {
             let (name, hours) = (self.source.name(), age_ms / HOUR_MS);
-            self.trouble = Some(format!("feed {name}: what happened {hours} hours ago is not delivered yet"));
+            self.alarm = Some(format!("feed {name}: what happened {hours} hours ago is not delivered yet"));
         }
         if !root.takes() {
             return Ok(None);
         }
-        let passed = if self.passed.0 == root.cursor { self.passed.1 } else { root.cursor };
-        let (batch, stall) = snapshot.feed_batch((self.source, &root), &world.directory, passed, PAGE)?;
+        let scanned = if self.scanned.0 == root.cursor { self.scanned.1 } else { root.cursor };
+        let (batch, stall) = snapshot.feed_batch((self.source, &root), &world.directory, scanned, PAGE)?;
         Ok(Some((batch, snapshot.applied_index, stall.map(|stall| stall.to_string()))))
     }
 
@@ -126,7 +126,7 @@ impl Follower {
             tracing::info!(feed = self.source.name(), why, "a feed waits");
         }
         if self.stuck_since.get_or_insert_with(Instant::now).elapsed() > STUCK_FOR {
-            self.trouble = Some(format!("feed {} cannot go on: {why}", self.source.name()));
+            self.alarm = Some(format!("feed {} cannot go on: {why}", self.source.name()));
         }
     }
 }
@@ -140,14 +140,14 @@ pub fn samples(snapshot: &Snapshot) -> Result<Vec<Sample>, StorageError> {
     let mut samples = Vec::new();
     for source in Source::ALL {
         let Some(root) = snapshot.feed_head(source)? else { continue };
-        let figures = [
+        let metrics = [
             ("okno_feed_messages", f64::from(root.held)),
             ("okno_feed_oldest_seconds", age_ms(&root, snapshot) as f64 / 1e3),
             ("okno_feed_delivered_total", root.delivered as f64),
             ("okno_feed_given_up_total", root.given_up as f64),
         ];
         let label = format!("feed=\"{}\"", source.name());
-        samples.extend(figures.map(|(name, value)| Sample::labelled(name, label.clone(), value)));
+        samples.extend(metrics.map(|(name, value)| Sample::labelled(name, label.clone(), value)));
     }
     Ok(samples)
 }

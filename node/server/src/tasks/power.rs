@@ -9,7 +9,7 @@
 //!
 //! The node stays logged in to `upsd` from opening its data until the process exits. The primary waits for
 //! the logout before it cuts the load, for 15 s by default (`HOSTSYNC`). The shutdown takes less than that;
-//! see [`Parts::leave`].
+//! see [`PowerParts::shut_down`].
 
 use super::watchdog;
 use crate::settings::Settings;
@@ -24,8 +24,8 @@ use okno_infra::{
     systemd,
 };
 use okno_ops::power::{
-    Action, Condition, Kind, Login, Polled, PowerSection, PowerWatch, SUPPLIES_MAX, UpsAddress, UpsSection,
-    Words, poll,
+    Action, AlarmText, Condition, Login, PollResult, PowerAlarm, PowerPolicy, PowerSection, SUPPLIES_MAX,
+    UpsAddress, UpsSection, poll,
 };
 use okno_runtime::intake::{Intake, Level, Reason};
 use okno_storage::snapshot::RocksHome;
@@ -47,24 +47,24 @@ use tokio_util::sync::CancellationToken;
 /// The capacity of the queue of poll results: two for each supply that the settings allow.
 const QUEUE_MAX: usize = 2 * SUPPLIES_MAX;
 /// The interval at which time-based conditions are evaluated, even if no supply reports.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const TICK_INTERVAL: Duration = Duration::from_millis(500);
 /// How long startup waits for the first response of every supply. A supply that has not responded by then
 /// counts as silent.
-const FIRST_WORD_WITHIN: Duration = Duration::from_secs(5);
+const FIRST_POLL_TIMEOUT: Duration = Duration::from_secs(5);
 /// The delay before a failed leadership transfer is retried.
-const HAND_OVER_EVERY: Duration = Duration::from_secs(30);
+const TRANSFER_INTERVAL: Duration = Duration::from_secs(30);
 /// The timeout of the command that powers the host off.
-const SHUTDOWN_COMMAND_WITHIN: Duration = Duration::from_secs(10);
+const SHUTDOWN_COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 /// The name of the shutdown decision in the security log. Calls rejected after it have the same reason code.
 const POWER_FAILING: &str = "POWER_FAILING";
 /// The marker file which records that the node shut down because of a power failure.
-const LEFT_FILE: &str = "power-left.json";
+const MARKER_FILE: &str = "power-left.json";
 /// The size limit of a password file, which holds a single line.
 const PASSWORD_FILE_BYTES_MAX: u64 = 4 * 1024;
 
 /// The contents of the marker file that a power-failure shutdown leaves.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct Left {
+struct ShutdownMarker {
     /// The kernel's boot id at the time of the shutdown.
     boot_id: String,
     reason: String,
@@ -77,16 +77,16 @@ pub struct Power {
     /// This node's id.
     node: u64,
     rules: PowerSection,
-    words: mpsc::Receiver<Polled>,
+    messages: mpsc::Receiver<PollResult>,
     /// True once the node's data is open. The pollers then log in to `upsd`, so that the primary waits for
     /// this node.
     open: watch::Sender<bool>,
-    watch: Arc<Mutex<PowerWatch>>,
+    watch: Arc<Mutex<PowerPolicy>>,
     began: Instant,
 }
 
 /// The parts of the node that the power task acts on.
-pub struct Parts {
+pub struct PowerParts {
     pub cluster: Arc<ClusterHandle>,
     pub alarms: Arc<Alarms>,
     pub intake: Arc<Intake>,
@@ -95,7 +95,7 @@ pub struct Parts {
     /// The node's database. It is `None` on a quarantined node, whose data must not be touched.
     pub home: Option<Arc<RocksHome>>,
     /// The task cancels this token to make the node shut down.
-    pub leave: CancellationToken,
+    pub shut_down: CancellationToken,
     pub stop: CancellationToken,
 }
 
@@ -127,18 +127,19 @@ impl Power {
         if power.ups.is_empty() {
             return Ok(None);
         }
-        let (tell, words) = mpsc::channel(QUEUE_MAX);
+        let (sender, messages) = mpsc::channel(QUEUE_MAX);
         let open = watch::Sender::new(false);
-        for (place, ups) in power.ups.iter().enumerate() {
+        for (index, ups) in power.ups.iter().enumerate() {
             let address: UpsAddress =
                 ups.name.parse().map_err(|detail: String| anyhow!("power.ups: {detail}"))?;
-            let asking = poll(place, address, login(ups)?, open.subscribe(), power.poll_every, tell.clone());
-            tokio::spawn(asking);
+            let poller =
+                poll(index, address, login(ups)?, open.subscribe(), power.poll_every, sender.clone());
+            tokio::spawn(poller);
         }
         let (node, rules) = (settings.node.id, power.clone());
-        let watch = Arc::new(Mutex::new(PowerWatch::new(node, rules.clone(), 0)));
+        let watch = Arc::new(Mutex::new(PowerPolicy::new(node, rules.clone(), 0)));
         let began = Instant::now();
-        Ok(Some(Self { node, rules, words, open, watch, began }))
+        Ok(Some(Self { node, rules, messages, open, watch, began }))
     }
 
     fn now_ms(&self) -> u64 {
@@ -148,74 +149,76 @@ impl Power {
     /// Waits until the power supply allows the node to open its data. After a power-failure shutdown without
     /// a reboot, this requires mains power. Otherwise, the battery must not be low.
     pub async fn wait(&mut self, data_dir: &Path) -> Result<()> {
-        let left = read_left(data_dir);
-        let same_start = left.as_ref().is_some_and(|left| left.boot_id == boot_id());
-        let mut told = None;
+        let left = read_marker(data_dir);
+        let same_boot = left.as_ref().is_some_and(|left| left.boot_id == boot_id());
+        let mut logged = None;
         loop {
-            if let Ok(Some((place, heard))) = tokio::time::timeout(LOOK_EVERY, self.words.recv()).await {
-                let _before_the_start = self.watch.lock().heard(place, heard, self.now_ms());
+            if let Ok(Some((index, reading))) =
+                tokio::time::timeout(TICK_INTERVAL, self.messages.recv()).await
+            {
+                let _before_the_start = self.watch.lock().on_poll(index, reading, self.now_ms());
             }
             let (all, blocked) = {
                 let watch = self.watch.lock();
-                (watch.all_asked(), watch.start_blocked(same_start, self.now_ms()))
+                (watch.all_polled(), watch.start_blocked(same_boot, self.now_ms()))
             };
-            if !all && self.began.elapsed() < FIRST_WORD_WITHIN {
+            if !all && self.began.elapsed() < FIRST_POLL_TIMEOUT {
                 continue;
             }
-            let Some(words) = blocked else { break };
-            watchdog::extend();
-            if told.as_ref() != Some(&words) {
-                tracing::warn!(reason = words.english, "the start waits");
-                systemd::notify(&[NotifyState::Status(&words.english)]);
-                told = Some(words);
+            let Some(messages) = blocked else { break };
+            watchdog::extend_start_timeout();
+            if logged.as_ref() != Some(&messages) {
+                tracing::warn!(reason = messages.english, "the start waits");
+                systemd::notify(&[NotifyState::Status(&messages.english)]);
+                logged = Some(messages);
             }
         }
         if left.is_some() {
-            std::fs::remove_file(data_dir.join(LEFT_FILE)).context("removing the mark of a power cut")?;
+            std::fs::remove_file(data_dir.join(MARKER_FILE)).context("removing the mark of a power cut")?;
             tracing::info!("power is back: the node starts");
         }
         self.open.send_replace(true);
         // Reset the state, so that nothing observed before the start counts.
-        *self.watch.lock() = PowerWatch::new(self.node, self.rules.clone(), self.now_ms());
+        *self.watch.lock() = PowerPolicy::new(self.node, self.rules.clone(), self.now_ms());
         Ok(())
     }
 
     /// Returns a function that samples the power metrics.
-    pub fn figures(&self) -> impl Fn() -> Vec<(&'static str, f64)> + Send + Sync + use<> {
+    pub fn metrics(&self) -> impl Fn() -> Vec<(&'static str, f64)> + Send + Sync + use<> {
         let (watch, began) = (Arc::clone(&self.watch), self.began);
         move || {
             let now_ms = u64::try_from(began.elapsed().as_millis()).unwrap_or(u64::MAX);
-            let figures = watch.lock().figures(now_ms);
+            let metrics = watch.lock().metrics(now_ms);
             let mut found = vec![
-                ("supplies", figures.sources as f64),
-                ("supplies_on_battery", figures.sources_on_battery as f64),
-                ("supplies_lost", figures.sources_lost as f64),
-                ("on_battery", f64::from(u8::from(figures.on_battery))),
-                ("on_battery_seconds", figures.on_battery_ms as f64 / 1_000.0),
-                ("failing", f64::from(u8::from(figures.failing))),
+                ("supplies", metrics.sources as f64),
+                ("supplies_on_battery", metrics.sources_on_battery as f64),
+                ("supplies_lost", metrics.sources_lost as f64),
+                ("on_battery", f64::from(u8::from(metrics.on_battery))),
+                ("on_battery_seconds", metrics.on_battery_ms as f64 / 1_000.0),
+                ("failing", f64::from(u8::from(metrics.failing))),
             ];
-            found.extend(figures.charge_min.map(|percent| ("battery_charge_percent", f64::from(percent))));
-            found.extend(figures.runtime_min_s.map(|left| ("battery_runtime_seconds", f64::from(left))));
+            found.extend(metrics.charge_min.map(|percent| ("battery_charge_percent", f64::from(percent))));
+            found.extend(metrics.runtime_min_s.map(|left| ("battery_runtime_seconds", f64::from(left))));
             found
         }
     }
 
     /// Monitors the supplies and carries out the resulting actions until the process exits.
-    pub async fn keep(mut self, parts: Parts) {
-        let mut look = tokio::time::interval(LOOK_EVERY);
-        look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-        let mut standing = BTreeMap::new();
+    pub async fn run(mut self, parts: PowerParts) {
+        let mut ticks = tokio::time::interval(TICK_INTERVAL);
+        ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        let mut active = BTreeMap::new();
         let mut tried: Option<Instant> = None;
         loop {
-            let heard = tokio::select! {
-                Some(heard) = self.words.recv() => Some(heard),
-                _ = look.tick() => None,
+            let reading = tokio::select! {
+                Some(heard) = self.messages.recv() => Some(heard),
+                _ = ticks.tick() => None,
             };
             let now_ms = self.now_ms();
             let (actions, on_battery) = {
                 let mut watch = self.watch.lock();
-                let actions = match heard {
-                    Some((place, heard)) => watch.heard(place, heard, now_ms),
+                let actions = match reading {
+                    Some((index, reading)) => watch.on_poll(index, reading, now_ms),
                     None => watch.tick(now_ms),
                 };
                 (actions, watch.on_battery())
@@ -224,11 +227,11 @@ impl Power {
                 continue;
             }
             for action in actions {
-                parts.act(action, &mut standing, self.rules.finish_within);
+                parts.act(action, &mut active, self.rules.finish_within);
             }
             if on_battery
-                && tried.is_none_or(|at| at.elapsed() >= HAND_OVER_EVERY)
-                && let Some(to) = parts.on_mains()
+                && tried.is_none_or(|at| at.elapsed() >= TRANSFER_INTERVAL)
+                && let Some(to) = parts.successor_on_mains()
             {
                 tried = Some(Instant::now());
                 tracing::warn!(to, "on battery: leadership goes to a node on mains");
@@ -244,37 +247,38 @@ impl Power {
 }
 
 /// The active power conditions, by kind and supply. All conditions of one kind share one alarm.
-type Standing = BTreeMap<Kind, BTreeMap<Option<String>, Words>>;
+type ActiveConditions = BTreeMap<PowerAlarm, BTreeMap<Option<String>, AlarmText>>;
 
-impl Parts {
-    fn act(&self, action: Action, standing: &mut Standing, finish_within: Duration) {
+impl PowerParts {
+    fn act(&self, action: Action, active: &mut ActiveConditions, finish_within: Duration) {
         match action {
-            Action::Raise(Condition { kind, ups, words }) => {
-                self.record(kind.name(), &words.english);
-                standing.entry(kind).or_default().insert(ups, words);
-                self.show(kind, standing);
+            Action::Raise(Condition { kind, ups, text: messages }) => {
+                self.record(kind.name(), &messages.english);
+                active.entry(kind).or_default().insert(ups, messages);
+                self.update_alarm(kind, active);
             }
-            Action::Clear(Condition { kind, ups, words }) => {
-                self.record(kind.name(), &words.english);
-                if let Some(of_kind) = standing.get_mut(&kind) {
+            Action::Clear(Condition { kind, ups, text: messages }) => {
+                self.record(kind.name(), &messages.english);
+                if let Some(of_kind) = active.get_mut(&kind) {
                     of_kind.remove(&ups);
                 }
-                self.show(kind, standing);
+                self.update_alarm(kind, active);
             }
-            Action::Leave(words) => self.leave(&words, finish_within),
+            Action::Leave(messages) => self.shut_down(&messages, finish_within),
         }
     }
 
-    fn show(&self, kind: Kind, standing: &Standing) {
-        let join = |of: fn(&Words) -> &str| {
-            let words = standing.get(&kind).into_iter().flat_map(BTreeMap::values);
-            words.map(of).collect::<Vec<_>>().join("; ")
+    fn update_alarm(&self, kind: PowerAlarm, active: &ActiveConditions) {
+        let join = |of: fn(&AlarmText) -> &str| {
+            let messages = active.get(&kind).into_iter().flat_map(BTreeMap::values);
+            messages.map(of).collect::<Vec<_>>().join("; ")
         };
-        let english = join(|words| &words.english);
+        let english = join(|messages| &messages.english);
         if english.is_empty() {
             self.alarms.clear(kind.name());
         } else {
-            self.alarms.raise(Alarm::new(kind.name(), english).russian(join(|words| &words.russian)));
+            self.alarms
+                .raise(Alarm::new(kind.name(), english).with_text_ru(join(|messages| &messages.russian)));
         }
     }
 
@@ -297,11 +301,11 @@ impl Parts {
     /// With default settings, the process exits within 13 s: 5 s for `power.finish_within`, 3 s for the
     /// leadership transfer, and 5 s for `node.drain_timeout`. Memtables are flushed in the meantime, so that
     /// the final flush is short.
-    fn leave(&self, why: &Words, finish_within: Duration) {
+    fn shut_down(&self, why: &AlarmText, finish_within: Duration) {
         let detail = format!("the node leaves for want of power: {}", why.english);
         self.intake.set(Reason::Power, Level::Completions, &detail);
         self.record(POWER_FAILING, &why.english);
-        if let Err(error) = write_left(&self.data_dir, &why.english) {
+        if let Err(error) = write_marker(&self.data_dir, &why.english) {
             // Without the marker, the node restarts under systemd and shuts down again. That is noisy but
             // harmless.
             tracing::error!(%error, "the mark of a power cut cannot be written");
@@ -310,22 +314,22 @@ impl Parts {
             // The final shutdown flushes again and reports any error.
             tokio::task::spawn_blocking(move || home.live().flush());
         }
-        let leave = self.leave.clone();
+        let shut_down = self.shut_down.clone();
         tokio::spawn(async move {
             // Give officers time to finish their work, and other nodes time to learn of the shutdown.
             tokio::time::sleep(finish_within).await;
-            leave.cancel();
+            shut_down.cancel();
         });
     }
 
     /// If this node is the leader, returns a connected voter that has no battery alarm and can take over.
-    fn on_mains(&self) -> Option<NodeId> {
+    fn successor_on_mains(&self) -> Option<NodeId> {
         if !matches!(self.cluster.role().role, Role::Leader { ready: true }) {
             return None;
         }
         let status = self.cluster.status();
-        let short = [Kind::OnBattery.name(), Kind::PowerFailing.name()];
-        let dark: Vec<NodeId> = self
+        let short = [PowerAlarm::OnBattery.name(), PowerAlarm::PowerFailing.name()];
+        let on_battery: Vec<NodeId> = self
             .cluster
             .alarms()
             .into_iter()
@@ -337,7 +341,7 @@ impl Parts {
                 && !member.learner
                 && member.connected
                 && !member.quarantined
-                && !dark.contains(&member.id)
+                && !on_battery.contains(&member.id)
         });
         // The member with the longest log can take over fastest.
         fit.max_by_key(|member| (member.match_index, member.id)).map(|member| member.id)
@@ -350,7 +354,7 @@ pub async fn switch_off(command: &[String]) {
     tracing::warn!(?command, "switching the machine off");
     let run =
         tokio::process::Command::new(program).args(arguments).stdin(std::process::Stdio::null()).status();
-    match tokio::time::timeout(SHUTDOWN_COMMAND_WITHIN, run).await {
+    match tokio::time::timeout(SHUTDOWN_COMMAND_TIMEOUT, run).await {
         Ok(Ok(status)) if status.success() => {}
         Ok(Ok(status)) => tracing::error!(%status, "the command that switches the machine off failed"),
         Ok(Err(error)) => tracing::error!(%error, "the command that switches the machine off cannot be run"),
@@ -367,27 +371,27 @@ fn boot_id() -> String {
 
 /// Reads the shutdown marker, if there is one. An unreadable marker is treated as written during the current
 /// boot. The node then waits for mains power, which is harmless.
-fn read_left(data_dir: &Path) -> Option<Left> {
-    let text = match std::fs::read_to_string(data_dir.join(LEFT_FILE)) {
+fn read_marker(data_dir: &Path) -> Option<ShutdownMarker> {
+    let text = match std::fs::read_to_string(data_dir.join(MARKER_FILE)) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return None,
         Err(_) => String::new(),
     };
-    Some(serde_json::from_str(&text).unwrap_or_else(|_| Left {
+    Some(serde_json::from_str(&text).unwrap_or_else(|_| ShutdownMarker {
         boot_id: boot_id(),
         reason: "unreadable".into(),
         since_ms: 0,
     }))
 }
 
-fn write_left(data_dir: &Path, reason: &str) -> Result<()> {
+fn write_marker(data_dir: &Path, reason: &str) -> Result<()> {
     let since = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
-    let left = Left {
+    let left = ShutdownMarker {
         boot_id: boot_id(),
         reason: reason.to_owned(),
         since_ms: u64::try_from(since.as_millis()).unwrap_or(u64::MAX),
     };
-    let mut file = File::create(data_dir.join(LEFT_FILE))?;
+    let mut file = File::create(data_dir.join(MARKER_FILE))?;
     file.write_all(&serde_json::to_vec(&left)?)?;
     file.sync_all()?;
     File::open(data_dir)?.sync_all()?;
@@ -406,9 +410,9 @@ mod tests {
             check_files(&power).map_err(|error| error.to_string())
         };
         assert_eq!(check("/bin/sh"), Ok(()));
-        for wrong in ["/usr/bin/tuch", "/etc/passwd", "/etc"] {
-            let error = check(wrong).expect_err("no program");
-            assert!(error.contains("power.shutdown_command") && error.contains(wrong), "{error}");
+        for invalid in ["/usr/bin/tuch", "/etc/passwd", "/etc"] {
+            let error = check(invalid).expect_err("no program");
+            assert!(error.contains("power.shutdown_command") && error.contains(invalid), "{error}");
         }
         check_files(&PowerSection::default()).expect("nothing is named");
     }
@@ -416,11 +420,11 @@ mod tests {
     #[test]
     fn the_mark_of_a_power_cut_is_read_back() {
         let folder = tempfile::tempdir().expect("a folder");
-        assert!(read_left(folder.path()).is_none());
-        write_left(folder.path(), "the battery is low").expect("written");
-        let left = read_left(folder.path()).expect("there");
+        assert!(read_marker(folder.path()).is_none());
+        write_marker(folder.path(), "the battery is low").expect("written");
+        let left = read_marker(folder.path()).expect("there");
         assert_eq!((left.boot_id.as_str(), left.reason.as_str()), (boot_id().as_str(), "the battery is low"));
-        std::fs::write(folder.path().join(LEFT_FILE), b"\xff{").expect("spoilt");
-        assert_eq!(read_left(folder.path()).expect("counts").boot_id, boot_id());
+        std::fs::write(folder.path().join(MARKER_FILE), b"\xff{").expect("spoilt");
+        assert_eq!(read_marker(folder.path()).expect("counts").boot_id, boot_id());
     }
 }

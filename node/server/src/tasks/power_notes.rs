@@ -11,11 +11,11 @@ use okno_cluster::{
     ClusterHandle,
     api::{Proposer, Role},
 };
-use okno_ops::power::Kind;
+use okno_ops::power::PowerAlarm;
 use okno_runtime::{
     call::Answer,
     query::Query,
-    runtime::Own,
+    runtime::SystemClient,
     sys::{PowerNote, PowerState},
 };
 use std::{
@@ -27,17 +27,17 @@ use std::{
 use tokio_util::sync::CancellationToken;
 
 /// The interval between checks. Members report several times a second.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum age of a member's report. Older reports are ignored.
-const HEARD_WITHIN_MS: u64 = 3_000;
+const REPORT_AGE_MAX_MS: u64 = 3_000;
 /// The delay before retrying a note that was not applied.
-const AGAIN_AFTER: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(5);
 
 /// The dependencies of the task that writes power notes.
-pub struct Parts {
+pub struct PowerNotesTask {
     pub cluster: Arc<ClusterHandle>,
     pub query: Query,
-    pub own: Own,
+    pub own: SystemClient,
     pub stop: CancellationToken,
 }
 
@@ -50,32 +50,32 @@ struct SupplyReport {
     english: String,
 }
 
-/// Returns the note to write if the power state differs from `before`. `said` holds the reports of the
+/// Returns the note to write if the power state differs from `before`. `reports` holds the reports of the
 /// members that reported recently.
-fn changed(
+fn note_if_changed(
     before: &PowerNote,
     members: &BTreeSet<u64>,
-    said: &BTreeMap<u64, SupplyReport>,
+    reports: &BTreeMap<u64, SupplyReport>,
 ) -> Option<PowerNote> {
     let mut now = PowerNote::default();
     let (mut russian, mut english) = (String::new(), String::new());
     for node in members {
-        let heard = said.get(node);
-        let state = match heard {
-            Some(said) => said.state,
+        let report = reports.get(node);
+        let state = match report {
+            Some(reports) => reports.state,
             None => before.short.get(node).copied(),
         };
         let Some(state) = state else { continue };
         now.short.insert(*node, state);
-        let (of_it, of_it_english) = match state {
+        let (label_ru, label_en) = match state {
             PowerState::OnBattery => ("работает от батареи", "on battery"),
             PowerState::Failing => ("батарея на исходе", "battery low, it leaves"),
         };
-        let parted = if russian.is_empty() { "" } else { "; " };
+        let separator = if russian.is_empty() { "" } else { "; " };
         // Writing to a `String` cannot fail.
-        let _ = write!(russian, "{parted}сервер {node}: {of_it}");
-        let _ = write!(english, "{parted}node {node}: {of_it_english}");
-        match heard {
+        let _ = write!(russian, "{separator}сервер {node}: {label_ru}");
+        let _ = write!(english, "{separator}node {node}: {label_en}");
+        match report {
             None => {
                 russian.push_str(" (нет связи)");
                 english.push_str(" (not heard of)");
@@ -98,15 +98,15 @@ fn changed(
     Some(now)
 }
 
-impl Parts {
+impl PowerNotesTask {
     /// Returns the ids of all members, and the power reports of those that reported recently.
-    fn look(&self) -> (BTreeSet<u64>, BTreeMap<u64, SupplyReport>) {
+    fn member_reports(&self) -> (BTreeSet<u64>, BTreeMap<u64, SupplyReport>) {
         let members = self.cluster.members().current.iter().map(|member| member.node_id).collect();
         let alarms = self.cluster.alarms();
-        let fresh = alarms.into_iter().filter(|member| member.heard_ms_ago <= HEARD_WITHIN_MS);
-        let said = fresh.map(|member| {
-            let of = |kind: Kind| member.alarms.iter().find(|alarm| alarm.kind == kind.name());
-            let (state, alarm) = match (of(Kind::PowerFailing), of(Kind::OnBattery)) {
+        let fresh = alarms.into_iter().filter(|member| member.age_ms <= REPORT_AGE_MAX_MS);
+        let reports = fresh.map(|member| {
+            let of = |kind: PowerAlarm| member.alarms.iter().find(|alarm| alarm.kind == kind.name());
+            let (state, alarm) = match (of(PowerAlarm::PowerFailing), of(PowerAlarm::OnBattery)) {
                 (Some(alarm), _) => (Some(PowerState::Failing), Some(alarm)),
                 (None, Some(alarm)) => (Some(PowerState::OnBattery), Some(alarm)),
                 (None, None) => (None, None),
@@ -115,7 +115,7 @@ impl Parts {
                 alarm.map(|alarm| (alarm.text_ru.clone(), alarm.text_en.clone())).unwrap_or_default();
             (member.node, SupplyReport { state, russian, english })
         });
-        (members, said.collect())
+        (members, reports.collect())
     }
 
     /// Writes a note if this node is the leader and the power state has changed. The error explains why the
@@ -125,15 +125,15 @@ impl Parts {
         if !leads {
             return Ok(());
         }
-        let (members, said) = self.look();
+        let (members, reports) = self.member_reports();
         // A ready leader has applied all notes of earlier leaders.
         let before = match self.query.power_note() {
             Ok(before) => before.unwrap_or_default(),
             Err(error) => return Err(format!("the journal cannot be read: {error}")),
         };
-        let Some(note) = changed(&before, &members, &said) else { return Ok(()) };
+        let Some(note) = note_if_changed(&before, &members, &reports) else { return Ok(()) };
         let op = note.op().ok_or("it is larger than a commit")?;
-        match self.own.ask(op).await {
+        match self.own.submit(op).await {
             Ok(Answer::Done { index, .. }) => {
                 tracing::info!(index, text = note.english, "the journal has the cluster's power");
                 Ok(())
@@ -145,18 +145,18 @@ impl Parts {
 }
 
 /// Records power changes until the node stops.
-pub async fn keep(parts: Parts) {
-    let mut pause = LOOK_EVERY;
+pub async fn run(task: PowerNotesTask) {
+    let mut pause = POLL_INTERVAL;
     loop {
         tokio::select! {
-            () = parts.stop.cancelled() => return,
+            () = task.stop.cancelled() => return,
             () = tokio::time::sleep(pause) => {}
         }
-        pause = match parts.write().await {
-            Ok(()) => LOOK_EVERY,
+        pause = match task.write().await {
+            Ok(()) => POLL_INTERVAL,
             Err(reason) => {
                 tracing::warn!(reason, "a note on the cluster's power was not written");
-                AGAIN_AFTER
+                RETRY_DELAY
             }
         };
     }
@@ -171,7 +171,7 @@ mod tests {
         SupplyReport { state, russian: words.into(), english: words.into() }
     }
 
-    fn said(all: &[(u64, Option<PowerState>)]) -> BTreeMap<u64, SupplyReport> {
+    fn reports(all: &[(u64, Option<PowerState>)]) -> BTreeMap<u64, SupplyReport> {
         all.iter().map(|(node, state)| (*node, on(*state))).collect()
     }
 
@@ -180,31 +180,39 @@ mod tests {
         use PowerState::{Failing, OnBattery};
         let members: BTreeSet<u64> = [1, 2, 3].into();
         let well = PowerNote::default();
-        let all = said(&[(1, None), (2, None), (3, None)]);
-        assert_eq!(changed(&well, &members, &all), None);
+        let all = reports(&[(1, None), (2, None), (3, None)]);
+        assert_eq!(note_if_changed(&well, &members, &all), None);
 
-        let cut = said(&[(1, None), (2, Some(OnBattery)), (3, Some(OnBattery))]);
-        let lost = changed(&well, &members, &cut).expect("mains was lost");
+        let cut = reports(&[(1, None), (2, Some(OnBattery)), (3, Some(OnBattery))]);
+        let lost = note_if_changed(&well, &members, &cut).expect("mains was lost");
         assert_eq!(lost.short, [(2, OnBattery), (3, OnBattery)].into());
         assert_eq!(lost.english, "power: node 2: on battery (ups1); node 3: on battery (ups1)");
         assert!(lost.russian.contains("сервер 2: работает от батареи"));
-        assert_eq!(changed(&lost, &members, &cut), None, "it is written");
+        assert_eq!(note_if_changed(&lost, &members, &cut), None, "it is written");
 
-        let low = changed(&lost, &members, &said(&[(1, None), (2, Some(OnBattery)), (3, Some(Failing))]))
-            .expect("a battery is low");
+        let low = note_if_changed(
+            &lost,
+            &members,
+            &reports(&[(1, None), (2, Some(OnBattery)), (3, Some(Failing))]),
+        )
+        .expect("a battery is low");
         assert_eq!(low.short, [(2, OnBattery), (3, Failing)].into());
 
         // Node 3 is down, so its power state is unknown.
-        let back = changed(&low, &members, &said(&[(1, None), (2, None)])).expect("the second is on mains");
+        let back = note_if_changed(&low, &members, &reports(&[(1, None), (2, None)]))
+            .expect("the second is on mains");
         assert_eq!(back.short, [(3, Failing)].into());
         assert_eq!(back.english, "power: node 3: battery low, it leaves (not heard of)");
-        let all_back = changed(&back, &members, &all).expect("all are on mains");
+        let all_back = note_if_changed(&back, &members, &all).expect("all are on mains");
         assert_eq!(all_back.english, "mains is back at every node");
         assert!(all_back.short.is_empty());
 
         // A node that was removed from the cluster no longer counts.
         assert!(
-            changed(&back, &[1, 2].into(), &said(&[(1, None), (2, None)])).expect("over").short.is_empty()
+            note_if_changed(&back, &[1, 2].into(), &reports(&[(1, None), (2, None)]))
+                .expect("over")
+                .short
+                .is_empty()
         );
     }
 }

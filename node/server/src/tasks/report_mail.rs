@@ -2,18 +2,18 @@
 //! `okno_domain::reporting`, which accepts each one only once, even across leader changes.
 
 use base64::{Engine, engine::general_purpose::STANDARD};
-use okno_api::{failure::Failure, features::reports::Asked, node_backend::NodeBackend};
+use okno_api::{failure::Failure, features::reports::ResolvedQuery, node_backend::NodeBackend};
 use okno_cluster::api::Proposer;
 use okno_domain::{
     exchange::{BODY_BYTES_MAX, Content},
     level,
     registry::AnyCommand,
-    reporting::{Command, Reporting, Sort},
+    reporting::{Command, Reporting, SettingKind},
 };
 use okno_reports::{
-    Period, Question, Sight, Table,
+    Period, ReportRequest, Table, Visibility,
     files::{self, File},
-    labels::Words,
+    labels::Labeler,
     schedule::Schedule,
 };
 use okno_runtime::CallResult;
@@ -24,40 +24,40 @@ use std::{
     time::{Duration, Instant},
 };
 
-const LOOK_EVERY: Duration = Duration::from_secs(3);
+const POLL_INTERVAL: Duration = Duration::from_secs(3);
 /// The delay before retrying a schedule whose e-mails were not accepted.
-const AGAIN: Duration = Duration::from_secs(30);
-const COMMAND_WITHIN: Duration = Duration::from_secs(5);
+const RETRY_DELAY: Duration = Duration::from_secs(30);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The space reserved in a message body for its other fields, such as the address and names, in bytes.
-const LETTER_BYTES: usize = 2 * 1024;
+const ENVELOPE_BYTES: usize = 2 * 1024;
 
 /// Sends the reports that are due whenever this node is the leader. Returns when the node stops.
-pub async fn keep(backend: Arc<NodeBackend>) {
-    let mut resting: BTreeMap<String, Instant> = BTreeMap::new();
+pub async fn run(backend: Arc<NodeBackend>) {
+    let mut retry_at: BTreeMap<String, Instant> = BTreeMap::new();
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
         }
         if backend.platform.level() < level::STATE || backend.cluster.role().leading_term().is_none() {
             continue;
         }
         let Ok(reporting) = backend.reporting() else { continue };
-        resting.retain(|_, until| *until > Instant::now());
+        retry_at.retain(|_, until| *until > Instant::now());
         let (now_ms, world) = (okno_api::features::reports::now_ms(), backend.query.world());
         // A day counts as over only when it has ended in every office's time zone.
         let offset = world.directory.offices().map(|office| office.utc_offset_minutes).min().unwrap_or(0);
         for mut schedule in
-            reporting.settings(Sort::Schedule).filter_map(|one| Schedule::parse(&one.text).ok())
+            reporting.settings(SettingKind::Schedule).filter_map(|one| Schedule::parse(&one.text).ok())
         {
             let (code, period) = (schedule.code.clone(), schedule.due(now_ms, offset));
             schedule.to.retain(|to| reporting.wants(&code, period.to, to, now_ms));
-            if schedule.to.is_empty() || resting.contains_key(&code) {
+            if schedule.to.is_empty() || retry_at.contains_key(&code) {
                 continue;
             }
             if let Err(reason) = send(&backend, &reporting, schedule, period).await {
                 tracing::warn!(schedule = code, reason, "a report was not sent; trying again");
-                resting.insert(code, Instant::now() + AGAIN);
+                retry_at.insert(code, Instant::now() + RETRY_DELAY);
             }
         }
     }
@@ -73,17 +73,19 @@ async fn send(
     let view = backend.reports.view(backend.cluster.applied_index()).await.map_err(failed)?;
     let (world, reporting, own) = (backend.query.world(), Arc::clone(reporting), schedule.clone());
     let order = backend.reports.run(move || {
-        let words = Words { english: false, catalogue: &world.catalogue, directory: &world.directory };
-        let made = Asked::of_schedule(&own, period, &reporting, &world, Sight::All).and_then(|asked| {
-            let question = asked.question();
-            let table = question.answer(&view)?;
-            Ok(order(&question, &table, &files::write(own.format, &question, &table, words)?, words))
-        });
+        let labels = Labeler { english: false, catalogue: &world.catalogue, directory: &world.directory };
+        let made = ResolvedQuery::of_schedule(&own, period, &reporting, &world, Visibility::All).and_then(
+            |request| {
+                let query = request.question();
+                let table = query.compute(&view)?;
+                Ok(report_email(&query, &table, &files::write(own.format, &query, &table, labels)?, labels))
+            },
+        );
         match made {
             // Tell the recipients why the report could not be built.
             Err(Failure::Refused(refusal)) => {
-                let subject = format!("Отчёт {} за {} не построен", own.report, words.period(period));
-                Ok(letter(&subject, &format!("{}\n\nРассылка: {}.", refusal.text_ru, own.code)))
+                let subject = format!("Отчёт {} за {} не построен", own.report, labels.period(period));
+                Ok(email(&subject, &format!("{}\n\nРассылка: {}.", refusal.text_ru, own.code)))
             }
             other => other,
         }
@@ -95,7 +97,9 @@ async fn send(
         let body = Content(order.to_string().into_bytes());
         let offer =
             Command::Offer { schedule: code.clone(), until: period.to, to, channel: channel.clone(), body };
-        match backend.own_command(Reporting::entity(), AnyCommand::Reporting(offer), "", COMMAND_WITHIN).await
+        match backend
+            .internal_command(Reporting::entity(), AnyCommand::Reporting(offer), "", COMMAND_TIMEOUT)
+            .await
         {
             CallResult::Done { .. } => {}
             CallResult::Refused(refusal) => return Err(refusal.reason),
@@ -107,26 +111,26 @@ async fn send(
 
 /// Builds a request for the mail connector (`docs/administrator/notices.md`). The subject and text are passed
 /// as facts (template variables), so that they are not interpreted as templates.
-fn letter(subject: &str, text: &str) -> Value {
+fn email(subject: &str, text: &str) -> Value {
     json!({"occasion": "report", "subject": "{{ subject }}", "text": "{{ text }}", "facts": {"subject": subject, "text": text}})
 }
 
-fn order(question: &Question<'_>, table: &Table, file: &File, words: Words<'_>) -> Value {
-    let subject = format!("{} за {}", question.report.title.ru, words.period(question.period));
+fn report_email(query: &ReportRequest<'_>, table: &Table, file: &File, labels: Labeler<'_>) -> Value {
+    let subject = format!("{} за {}", query.report.title.ru, labels.period(query.period));
     let mut lines = vec![format!("{subject}. Итого:"), String::new()];
-    lines.extend(question.report.columns.iter().zip(&table.total.cells).map(|(column, cell)| {
+    lines.extend(query.report.columns.iter().zip(&table.total.cells).map(|(column, cell)| {
         let value =
             cell.map_or_else(|| "нет данных".to_owned(), |value| files::shown(value, column.unit, false));
         format!("{}: {value}", column.title.ru)
     }));
     lines.push(String::new());
-    lines.extend(files::corrections(table, words));
+    lines.extend(files::corrections(table, labels));
     let (mut text, content) = (lines.join("\n"), STANDARD.encode(&file.content));
-    if content.len() + text.len() + subject.len() + LETTER_BYTES > BODY_BYTES_MAX {
+    if content.len() + text.len() + subject.len() + ENVELOPE_BYTES > BODY_BYTES_MAX {
         text.push_str("\nТаблица слишком велика для письма: скачайте её в разделе «Отчёты».");
-        return letter(&subject, &text);
+        return email(&subject, &text);
     }
-    let mut order = letter(&subject, &format!("{text}\nТаблица — во вложении."));
-    order["attachment"] = json!({"name": file.name, "media_type": file.media_type, "base64": content});
-    order
+    let mut report_email = email(&subject, &format!("{text}\nТаблица — во вложении."));
+    report_email["attachment"] = json!({"name": file.name, "media_type": file.media_type, "base64": content});
+    report_email
 }

@@ -13,8 +13,8 @@ use okno_infra::alarms::{Alarms, kinds};
 use okno_settings::{ByteSize, at_least, section};
 use okno_storage::{
     error::StorageError,
-    scrub::{Pass, Seen},
-    snapshot::{Home, RocksHome},
+    scrub::{Pass, ScrubStats},
+    snapshot::{DatabaseHome, RocksHome},
 };
 use std::{
     sync::{
@@ -30,9 +30,9 @@ use tokio_util::sync::CancellationToken;
 const STEP_BYTES: u64 = 256 * 1024;
 /// The minimum pause after a step, as a multiple of the time the step took, whatever the configured rate.
 /// Small rows make scrubbing CPU-bound, and serving requests needs the CPU.
-const RESTS: u32 = 9;
+const PAUSE_FACTOR: u32 = 9;
 /// The number of orphaned rows listed in the alarm. The log lists more.
-const ORPHANS_NAMED: usize = 3;
+const ORPHANS_LISTED: usize = 3;
 
 section! {
     /// A periodic background read of the whole store that detects corruption. It uses at most a tenth of one
@@ -49,7 +49,7 @@ section! {
 
 /// The scrubber's metrics.
 #[derive(Debug, Default)]
-pub struct Figures {
+pub struct ScrubMetrics {
     rows: AtomicU64,
     bytes: AtomicU64,
     passes: AtomicU64,
@@ -59,9 +59,9 @@ pub struct Figures {
     ended: AtomicU64,
 }
 
-impl Figures {
+impl ScrubMetrics {
     pub fn list(&self) -> Vec<(&'static str, f64)> {
-        let of = |figure: &AtomicU64| figure.load(Relaxed) as f64;
+        let of = |metric: &AtomicU64| metric.load(Relaxed) as f64;
         vec![
             ("rows_total", of(&self.rows)),
             ("bytes_total", of(&self.bytes)),
@@ -74,42 +74,42 @@ impl Figures {
 }
 
 /// The dependencies of the scrub task.
-pub struct Parts {
+pub struct ScrubTask {
     pub cluster: Arc<ClusterHandle>,
     pub alarms: Arc<Alarms>,
     pub home: Arc<RocksHome>,
     pub settings: ScrubSection,
-    pub figures: Arc<Figures>,
+    pub metrics: Arc<ScrubMetrics>,
     pub stop: CancellationToken,
 }
 
 /// Scrubs the store periodically, until the node stops or corruption is found.
-pub async fn keep(parts: Parts) {
-    let mut pause = parts.settings.first_after;
+pub async fn run(task: ScrubTask) {
+    let mut pause = task.settings.first_after;
     loop {
         tokio::select! {
-            () = parts.stop.cancelled() => return,
+            () = task.stop.cancelled() => return,
             () = tokio::time::sleep(pause) => {}
         }
         let began = Instant::now();
-        match parts.pass().await {
-            Ok(Some(seen)) => parts.passed(&seen, began.elapsed()),
+        match task.pass().await {
+            Ok(Some(stats)) => task.record_pass(&stats, began.elapsed()),
             Ok(None) => return,
-            Err(error) => return parts.damaged(&error),
+            Err(error) => return task.damaged(&error),
         }
-        pause = parts.settings.interval.saturating_sub(began.elapsed());
+        pause = task.settings.interval.saturating_sub(began.elapsed());
     }
 }
 
-impl Parts {
+impl ScrubTask {
     /// Reads the whole store once at the configured rate. Returns `None` if the node is stopping or a step
     /// panicked.
-    async fn pass(&self) -> Result<Option<Seen>, StorageError> {
+    async fn pass(&self) -> Result<Option<ScrubStats>, StorageError> {
         let rate = self.settings.rate.as_u64().max(1);
         let mut pass = Pass::default();
         loop {
             let began = Instant::now();
-            let (engine, before) = (self.home.engine(), pass.seen().clone());
+            let (engine, before) = (self.home.engine(), pass.stats().clone());
             let budget = usize::try_from(STEP_BYTES.min(rate)).unwrap_or(usize::MAX);
             let step = tokio::task::spawn_blocking(move || {
                 let step = pass.step(&*engine.view(), budget);
@@ -118,31 +118,31 @@ impl Parts {
             // A panic while reading is a bug. The scrubber then stays off until the node restarts.
             let Ok((after, step)) = step.await else { return Ok(None) };
             pass = after;
-            let bytes = pass.seen().bytes - before.bytes;
-            self.figures.rows.fetch_add(pass.seen().rows - before.rows, Relaxed);
-            self.figures.bytes.fetch_add(bytes, Relaxed);
+            let bytes = pass.stats().bytes - before.bytes;
+            self.metrics.rows.fetch_add(pass.stats().rows - before.rows, Relaxed);
+            self.metrics.bytes.fetch_add(bytes, Relaxed);
             if step? {
-                return Ok(Some(pass.seen().clone()));
+                return Ok(Some(pass.stats().clone()));
             }
             let (took, due) = (began.elapsed(), Duration::from_secs_f64(bytes as f64 / rate as f64));
             tokio::select! {
                 () = self.stop.cancelled() => return Ok(None),
-                () = tokio::time::sleep(due.saturating_sub(took).max(took * RESTS)) => {}
+                () = tokio::time::sleep(due.saturating_sub(took).max(took * PAUSE_FACTOR)) => {}
             }
         }
     }
 
-    fn passed(&self, seen: &Seen, took: Duration) {
-        let Seen { rows, bytes, orphans, orphans_told } = seen;
-        self.figures.passes.fetch_add(1, Relaxed);
-        self.figures.orphans.store(*orphans, Relaxed);
+    fn record_pass(&self, stats: &ScrubStats, took: Duration) {
+        let ScrubStats { rows, bytes, orphans, orphan_samples: orphans_told } = stats;
+        self.metrics.passes.fetch_add(1, Relaxed);
+        self.metrics.orphans.store(*orphans, Relaxed);
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        self.figures.ended.store(now.as_secs(), Relaxed);
+        self.metrics.ended.store(now.as_secs(), Relaxed);
         tracing::info!(rows, bytes, orphans, ?took, "the store was read through");
         for orphan in orphans_told {
             tracing::error!(orphan, "a row without its owner");
         }
-        let named = &orphans_told[..orphans_told.len().min(ORPHANS_NAMED)];
+        let named = &orphans_told[..orphans_told.len().min(ORPHANS_LISTED)];
         let reason = || format!("{orphans} rows without their owner: {}", named.join("; "));
         self.alarms.set(kinds::SCRUB_DAMAGE, (*orphans > 0).then(reason));
     }
@@ -151,7 +151,7 @@ impl Parts {
         if matches!(error, StorageError::Io { .. } | StorageError::Engine(_)) {
             return ProcessExit.exit(EXIT_IO, &format!("scrub: {error}"));
         }
-        self.figures.damaged.fetch_add(1, Relaxed);
+        self.metrics.damaged.fetch_add(1, Relaxed);
         let text = format!("reading the store through found damage: {error}");
         self.alarms.raise((kinds::SCRUB_DAMAGE, text.clone()));
         self.cluster.quarantine(&text, REMEDY_REBUILD);

@@ -1,15 +1,15 @@
 //! A person's own account: password and second factor (R-S2).
 
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
-    screens::sign_in::explained,
+    screens::sign_in::explain_refusal,
     server::App,
     ui::{
         Language, page,
         parts::{Field, field, request},
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -23,7 +23,7 @@ use serde::Deserialize;
 use std::sync::Arc;
 
 /// The number of recovery codes issued with a second factor, followed by the length of each code.
-const CODES: usize = 10;
+const RECOVERY_CODES: usize = 10;
 const CODE_CHARACTERS: usize = 10;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -33,7 +33,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/account/second-factor", get(second_factor).post(set_second_factor))
 }
 
-async fn show(signed: Signed) -> Markup {
+async fn show(signed: SignedIn) -> Markup {
     let l = signed.l;
     let content = html! {
         h1 { (signed.me.name) }
@@ -76,32 +76,32 @@ struct Password {
     again: String,
 }
 
-async fn password(signed: Signed, Form(form): Form<Password>) -> Shown {
+async fn password(signed: SignedIn, Form(form): Form<Password>) -> PageResult {
     let l = signed.l;
     if form.new != form.again {
-        let words = l.t("Новый пароль введён по-разному", "The new passwords differ");
-        return Err(Trouble::new(l, words).at("again", words));
+        let message = l.t("Новый пароль введён по-разному", "The new passwords differ");
+        return Err(PageError::new(l, message).with_field("again", message));
     }
     if form.new.chars().count() < 10 {
-        let words = l.t("Пароль короче 10 знаков", "The password is shorter than 10 characters");
-        return Err(Trouble::new(l, words).at("new", words));
+        let message = l.t("Пароль короче 10 знаков", "The password is shorter than 10 characters");
+        return Err(PageError::new(l, message).with_field("new", message));
     }
     let call = v1::SetPasswordRequest {
         meta: forms::meta(&form.request, 0),
         old_password: form.old,
         new_password: form.new,
     };
-    signed.call(call).await.map_err(|trouble| wrong_password(&signed, trouble, "old"))?;
+    signed.call(call).await.map_err(|error| wrong_password(&signed, error, "old"))?;
     Ok(Redirect::to(if signed.me.second_factor_due { "/account/second-factor" } else { "/" }).into_response())
 }
 
-pub fn wrong_password(signed: &Signed, mut trouble: Trouble, field: &str) -> Trouble {
-    if trouble.is("SIGN_IN_WRONG") {
-        let words = signed.l.t("Нынешний пароль не подходит", "The current password is wrong");
-        trouble.text = words.to_owned();
-        return trouble.at(field, words);
+pub fn wrong_password(signed: &SignedIn, mut error: PageError, field: &str) -> PageError {
+    if error.is("SIGN_IN_WRONG") {
+        let message = signed.l.t("Нынешний пароль не подходит", "The current password is wrong");
+        error.text = message.to_owned();
+        return error.with_field(field, message);
     }
-    explained(&signed.visit, trouble)
+    explain_refusal(&signed.visit, error)
 }
 
 /// Encodes a secret as authenticator apps expect it: base 32 (RFC 4648) without padding.
@@ -117,17 +117,17 @@ fn base32(secret: &[u8]) -> String {
     secret.chunks_exact(5).flat_map(of_five).collect()
 }
 
-async fn second_factor(signed: Signed) -> Markup {
+async fn second_factor(signed: SignedIn) -> Markup {
     let l = signed.l;
     let secret = forms::random::<20>();
-    let codes: Vec<String> = (0..CODES).map(|_| okno_client::new_code(CODE_CHARACTERS)).collect();
+    let codes: Vec<String> = (0..RECOVERY_CODES).map(|_| okno_client::new_code(CODE_CHARACTERS)).collect();
     let text = base32(&secret);
     let name = signed.me.id.as_str();
     let content = html! {
         h1 { (l.t("Код при входе", "Second factor")) }
         ol {
             li { p { (l.t("Откройте на телефоне приложение с кодами и наведите его на картинку.", "Open an authenticator on your telephone and point it at the picture.")) }
-                div.qr { (picture(l, &format!("otpauth://totp/Okno:{name}?secret={text}&issuer=Okno"))) }
+                div.qr { (qr_code(l, &format!("otpauth://totp/Okno:{name}?secret={text}&issuer=Okno"))) }
                 p { (l.t("Или введите ключ: ", "Or type the key: ")) code { (text) } }
             }
             li {
@@ -149,7 +149,7 @@ async fn second_factor(signed: Signed) -> Markup {
     page::full(&signed, l.t("Код при входе", "Second factor"), content)
 }
 
-fn picture(l: Language, text: &str) -> Markup {
+fn qr_code(l: Language, text: &str) -> Markup {
     match QrCode::new(text) {
         // The SVG renderer emits only numbers and colours, so its output needs no escaping.
         Ok(code) => PreEscaped(code.render::<svg::Color<'_>>().min_dimensions(200, 200).build()),
@@ -168,7 +168,7 @@ struct SecondFactor {
     password: String,
 }
 
-async fn set_second_factor(signed: Signed, Form(form): Form<SecondFactor>) -> Shown {
+async fn set_second_factor(signed: SignedIn, Form(form): Form<SecondFactor>) -> PageResult {
     let call = v1::SetSecondFactorRequest {
         meta: forms::meta(&form.request, 0),
         password: form.password,
@@ -176,15 +176,15 @@ async fn set_second_factor(signed: Signed, Form(form): Form<SecondFactor>) -> Sh
         code: form.code,
         recovery_codes: form.codes.split(' ').map(str::to_owned).collect(),
     };
-    signed.call(call).await.map_err(|trouble| match trouble.details.contains_key("code") {
+    signed.call(call).await.map_err(|error| match error.details.contains_key("code") {
         true => {
-            let words = signed.l.t(
+            let message = signed.l.t(
                 "Код не подходит: введите тот, что приложение показывает сейчас",
                 "The code is wrong: type the one that the authenticator shows now",
             );
-            Trouble::new(signed.l, words).at("code", words)
+            PageError::new(signed.l, message).with_field("code", message)
         }
-        false => wrong_password(&signed, trouble, "password"),
+        false => wrong_password(&signed, error, "password"),
     })?;
     Ok(Redirect::to("/account").into_response())
 }

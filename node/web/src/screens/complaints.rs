@@ -1,18 +1,18 @@
 //! An office's complaints: the open ones, recording a new one, the head's decision, and the counts for a
 //! period.
 
-use super::registers::{Sent, WORKERS, area, beside, further};
+use super::registers::{CASE_ROLES, FormPairs, attach_to_field, next_page_link, text_area};
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
     screens::names,
     server::App,
     ui::{
         Language, labels, page,
-        parts::{Field, choice, field, note, nothing, request},
+        parts::{Field, choice, empty_message, field, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -61,12 +61,12 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/complaints/{id}", get(one).post(end))
 }
 
-fn said<T: PartialEq>(l: Language, all: &[(T, &'static str, &'static str)], value: &T) -> &'static str {
+fn label_of<T: PartialEq>(l: Language, all: &[(T, &'static str, &'static str)], value: &T) -> &'static str {
     all.iter().find(|(one, ..)| one == value).map_or("", |(_, russian, english)| l.t(russian, english))
 }
 
 /// Renders a drop-down list of the given values, with nothing preselected.
-fn chosen<T: Copy + Into<i32>>(
+fn drop_down<T: Copy + Into<i32>>(
     l: Language,
     name: &str,
     label: &str,
@@ -77,7 +77,7 @@ fn chosen<T: Copy + Into<i32>>(
         .map(|(one, russian, english)| ((*one).into().to_string(), l.t(russian, english)))
         .collect();
     let none = [("", l.t("— выберите —", "— choose —"))];
-    choice(name, label, "", none.into_iter().chain(all.iter().map(|(value, words)| (value.as_str(), *words))))
+    choice(name, label, "", none.into_iter().chain(all.iter().map(|(value, text)| (value.as_str(), *text))))
 }
 
 fn due(l: Language, complaint: &v1::Complaint) -> Markup {
@@ -101,40 +101,40 @@ fn table(l: Language, complaints: &[v1::Complaint]) -> Markup {
                 th scope="row" { a href=(format!("/complaints/{}", one.complaint_id)) { span.unseen { (l.t("Жалоба ", "Complaint ")) } (one.number) } }
                 td { (time::day(&one.registered_on)) }
                 td { (one.complainant) }
-                td { (said(l, &GROUNDS, &one.ground())) }
+                td { (label_of(l, &GROUNDS, &one.ground())) }
                 td { (due(l, one)) }
-                td { @if one.outcome() == Outcome::Unspecified { (l.t("на рассмотрении", "open")) } @else { (said(l, &OUTCOMES, &one.outcome())) } }
+                td { @if one.outcome() == Outcome::Unspecified { (l.t("на рассмотрении", "open")) } @else { (label_of(l, &OUTCOMES, &one.outcome())) } }
             } } }
         }
     }
 }
 
-async fn open(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn open(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?.code.clone());
     let list = v1::ListComplaintsRequest {
         office,
         open_only: true,
-        page_token: ask.get("page"),
+        page_token: query.get("page"),
         ..Default::default()
     };
     let found = signed.call(list).await?;
     let title = l.t("Жалобы на рассмотрении", "Open complaints");
     let content = html! {
         div.bar { h1 { (title) } a.button href="/complaints/new" { (l.t("Записать жалобу", "Record a complaint")) } }
-        @if found.complaints.is_empty() { (nothing(l.t("Нерассмотренных жалоб нет.", "No complaint is open."))) } @else { (table(l, &found.complaints)) }
-        (further(l, "/complaints", &[], &found.next_page_token))
+        @if found.complaints.is_empty() { (empty_message(l.t("Нерассмотренных жалоб нет.", "No complaint is open."))) } @else { (table(l, &found.complaints)) }
+        (next_page_link(l, "/complaints", &[], &found.next_page_token))
         p { a href="/complaints/period" { (l.t("Все жалобы и итоги за период", "All complaints and counts of a period")) } }
     };
     Ok(page::full(&signed, title, content))
 }
 
-async fn period(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn period(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?);
     let today = time::today(office.utc_offset_minutes);
     let day = |name, usual: jiff::civil::Date| {
-        if ask.has(name) { ask.get(name) } else { time::day(&usual.to_string()) }
+        if query.has(name) { query.get(name) } else { time::day(&usual.to_string()) }
     };
     let (office, from, to) = (office.code.clone(), day("from", today.first_of_year()), day("to", today));
     let count = v1::GetComplaintCountsRequest {
@@ -143,7 +143,7 @@ async fn period(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
         from: from.clone(),
         to: to.clone(),
     };
-    let (page_token, days) = (ask.get("page"), [("from", from.as_str()), ("to", to.as_str())]);
+    let (page_token, days) = (query.get("page"), [("from", from.as_str()), ("to", to.as_str())]);
     let list = v1::ListComplaintsRequest {
         office,
         from: from.clone(),
@@ -151,14 +151,13 @@ async fn period(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
         page_token,
         ..Default::default()
     };
-    let found = tokio::try_join!(signed.call(count), signed.call(list)).map_err(beside);
-    let wrong = |name: &str| {
-        found.as_ref().err().and_then(|trouble| trouble.fields.get(name)).map_or("", String::as_str)
-    };
-    if let Err(trouble) = &found
-        && trouble.fields.is_empty()
+    let found = tokio::try_join!(signed.call(count), signed.call(list)).map_err(attach_to_field);
+    let wrong =
+        |name: &str| found.as_ref().err().and_then(|error| error.fields.get(name)).map_or("", String::as_str);
+    if let Err(error) = &found
+        && error.fields.is_empty()
     {
-        return Err(trouble.clone());
+        return Err(error.clone());
     }
     let line = |name: &str, count: &v1::ComplaintCount| {
         html! { tr {
@@ -170,8 +169,8 @@ async fn period(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
     let content = html! {
         h1 { (title) }
         form.days.unprinted method="get" action="/complaints/period" {
-            (field(Field { name: "from", label: l.t("Зарегистрированы с", "Registered from"), value: &from, wrong: wrong("from"), ..Field::default() }))
-            (field(Field { name: "to", label: l.t("по", "to"), value: &to, wrong: wrong("to"), ..Field::default() }))
+            (field(Field { name: "from", label: l.t("Зарегистрированы с", "Registered from"), value: &from, error: wrong("from"), ..Field::default() }))
+            (field(Field { name: "to", label: l.t("по", "to"), value: &to, error: wrong("to"), ..Field::default() }))
             button { (l.t("Показать", "Show")) }
         }
         @if let Ok((counts, listed)) = &found {
@@ -181,18 +180,18 @@ async fn period(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
                     @for (_, russian, english) in OUTCOMES { th.number { (l.t(russian, english)) } }
                     th.number { (l.t("Из всех с нарушением срока", "Of all, overdue")) }
                 } }
-                tbody { @for count in &counts.grounds { (line(said(l, &GROUNDS, &count.ground()), count)) } }
+                tbody { @for count in &counts.grounds { (line(label_of(l, &GROUNDS, &count.ground()), count)) } }
                 tfoot { (line(l.t("Итого", "Total"), &counts.all.unwrap_or_default())) }
             }
             @if !listed.complaints.is_empty() { h2 { (l.t("Журнал", "Journal")) } (table(l, &listed.complaints)) }
-            (further(l, "/complaints/period", &days, &listed.next_page_token))
+            (next_page_link(l, "/complaints/period", &days, &listed.next_page_token))
         }
     };
     Ok(page::full(&signed, title, content))
 }
 
-async fn new(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn new(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let line = |name, label, hint| field(Field { name, label, hint, ..Field::default() });
     let title = l.t("Новая жалоба", "New complaint");
@@ -202,11 +201,11 @@ async fn new(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
             (request())
             (field(Field { name: "complainant", label: l.t("Кто жалуется", "Who complains"), hint: l.t("ФИО или название организации", "A person's or an organisation's name"), required: true, focus: true, ..Field::default() }))
             (line("contact", l.t("Куда ответить", "Where to answer"), l.t("Почтовый адрес, электронная почта, телефон", "Address, e-mail, telephone")))
-            (chosen(l, "ground", l.t("На что", "About"), &GROUNDS))
+            (drop_down(l, "ground", l.t("На что", "About"), &GROUNDS))
             (line("against", l.t("На кого", "Against"), l.t("Орган, МФЦ или сотрудник", "A body, a centre or an officer")))
-            (area("text", l.t("Суть жалобы", "The complaint"), "", 6))
+            (text_area("text", l.t("Суть жалобы", "The complaint"), "", 6))
             div.row {
-                (field(Field { name: "case", label: l.t("Номер дела, если есть", "Number of the case, if any"), value: &ask.get("case"), digits: true, ..Field::default() }))
+                (field(Field { name: "case", label: l.t("Номер дела, если есть", "Number of the case, if any"), value: &query.get("case"), digits: true, ..Field::default() }))
                 (line("registered_on", l.t("День регистрации", "Day of registration"), l.t("Если не сегодня", "Unless it is today")))
             }
             button { (l.t("Зарегистрировать", "Register")) }
@@ -215,24 +214,27 @@ async fn new(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
     Ok(page::full(&signed, title, content))
 }
 
-async fn record(signed: Signed, Form(sent): Form<Sent>) -> Shown<Redirect> {
-    signed.needs(WORKERS)?;
+async fn record(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
     let record = v1::RecordComplaintRequest {
-        meta: forms::meta(&sent.get("request"), 0),
+        meta: forms::meta(&form.get("request"), 0),
         office: signed.office()?.code.clone(),
-        complainant: sent.get("complainant"),
-        contact: sent.get("contact"),
-        ground: sent.number("ground"),
-        against: sent.get("against"),
-        text: sent.get("text"),
-        case: sent.get("case"),
-        registered_on: sent.get("registered_on"),
+        complainant: form.get("complainant"),
+        contact: form.get("contact"),
+        ground: form.number("ground"),
+        against: form.get("against"),
+        text: form.get("text"),
+        case: form.get("case"),
+        registered_on: form.get("registered_on"),
     };
-    Ok(Redirect::to(&format!("/complaints/{}", signed.call(record).await.map_err(beside)?.complaint_id)))
+    Ok(Redirect::to(&format!(
+        "/complaints/{}",
+        signed.call(record).await.map_err(attach_to_field)?.complaint_id
+    )))
 }
 
-async fn one(signed: Signed, Path(complaint_id): Path<String>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn one(signed: SignedIn, Path(complaint_id): Path<String>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let one = signed
         .call(v1::GetComplaintRequest { read: None, complaint_id })
@@ -249,7 +251,7 @@ async fn one(signed: Signed, Path(complaint_id): Path<String>) -> Shown<Markup> 
     let title = format!("{} № {}", l.t("Жалоба", "Complaint"), one.number);
     let content = html! {
         h1 { (title) }
-        p.subject { (said(l, &GROUNDS, &one.ground())) }
+        p.subject { (label_of(l, &GROUNDS, &one.ground())) }
         div.columns {
             section.panel #complaint {
                 dl {
@@ -269,7 +271,7 @@ async fn one(signed: Signed, Path(complaint_id): Path<String>) -> Shown<Markup> 
             }
             section.panel #decision {
                 @if one.outcome() != Outcome::Unspecified {
-                    h2 { (said(l, &OUTCOMES, &one.outcome())) }
+                    h2 { (label_of(l, &OUTCOMES, &one.outcome())) }
                     dl {
                         (fact(l.t("Куда", "To"), &one.forwarded_to))
                         (fact(l.t("Когда", "When"), &time::day(&one.ended_on)))
@@ -281,9 +283,9 @@ async fn one(signed: Signed, Path(complaint_id): Path<String>) -> Shown<Markup> 
                     h2 { (l.t("Решение", "Decision")) }
                     form method="post" action=(format!("/complaints/{}", one.complaint_id)) {
                         (request())
-                        (chosen(l, "outcome", l.t("Итог", "Outcome"), &OUTCOMES))
+                        (drop_down(l, "outcome", l.t("Итог", "Outcome"), &OUTCOMES))
                         div.forwarded { (field(Field { name: "forwarded_to", label: l.t("Куда направлена", "Forwarded to"), ..Field::default() })) }
-                        (area("answer", l.t("Ответ заявителю", "Answer to the complainant"), "", 6))
+                        (text_area("answer", l.t("Ответ заявителю", "Answer to the complainant"), "", 6))
                         (field(Field { name: "reference", label: l.t("Исходящий номер", "Outgoing number"), ..Field::default() }))
                         (field(Field { name: "ended_on", label: l.t("День решения, если не сегодня", "Day of the decision, unless today"), ..Field::default() }))
                         p { small { (l.t("Записанное решение не меняется.", "A decision that is recorded stays.")) } }
@@ -298,23 +300,27 @@ async fn one(signed: Signed, Path(complaint_id): Path<String>) -> Shown<Markup> 
     Ok(page::full(&signed, &title, content))
 }
 
-async fn end(signed: Signed, Path(id): Path<uuid::Uuid>, Form(sent): Form<Sent>) -> Shown<Redirect> {
-    signed.needs(&["head"])?;
-    let outcome: i32 = sent.number("outcome");
+async fn end(
+    signed: SignedIn,
+    Path(id): Path<uuid::Uuid>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    signed.require_role(&["head"])?;
+    let outcome: i32 = form.number("outcome");
     let end = v1::EndComplaintRequest {
-        meta: forms::meta(&sent.get("request"), 0),
+        meta: forms::meta(&form.get("request"), 0),
         complaint_id: id.to_string(),
         outcome,
-        answer: sent.get("answer"),
-        reference: sent.get("reference"),
-        ended_on: sent.get("ended_on"),
+        answer: form.get("answer"),
+        reference: form.get("reference"),
+        ended_on: form.get("ended_on"),
         // For other outcomes the field is hidden, so ignore whatever was typed into it.
         forwarded_to: if outcome == i32::from(Outcome::Forwarded) {
-            sent.get("forwarded_to")
+            form.get("forwarded_to")
         } else {
             String::new()
         },
     };
-    signed.call(end).await.map_err(beside)?;
+    signed.call(end).await.map_err(attach_to_field)?;
     Ok(Redirect::to(&format!("/complaints/{id}")))
 }

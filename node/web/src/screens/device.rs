@@ -2,9 +2,9 @@
 //! administrator.
 
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
-    screens::sign_in::explained,
+    screens::sign_in::explain_refusal,
     server::App,
     ui::{
         page,
@@ -30,13 +30,13 @@ pub fn routes() -> Router<Arc<App>> {
 /// Query parameters that prefill the enrolment form, so that a device can be enrolled from a link.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Told {
+struct Prefill {
     kind: String,
     name: String,
     code: String,
 }
 
-async fn show(visit: Visit, Query(told): Query<Told>) -> Markup {
+async fn show(visit: Visit, Query(prefill): Query<Prefill>) -> Markup {
     let l = visit.l;
     let kinds = [
         ("workstation", l.t("Рабочее место у окна", "Workstation at a window")),
@@ -48,9 +48,9 @@ async fn show(visit: Visit, Query(told): Query<Told>) -> Markup {
         p { (l.t("Имя и код показывает администратор в разделе «Устройства». Код действует один раз.", "The administrator sees name and code under “Devices”. A code works once.")) }
         form method="post" action="/device" {
             (request()) (seed())
-            (choice("kind", l.t("Что это", "What it is"), &told.kind, kinds))
-            (field(Field { name: "name", value: &told.name, label: l.t("Имя устройства", "Its name"), required: true, focus: true, ..Field::default() }))
-            (field(Field { name: "code", value: &told.code, label: l.t("Код", "Code"), required: true, ..Field::default() }))
+            (choice("kind", l.t("Что это", "What it is"), &prefill.kind, kinds))
+            (field(Field { name: "name", value: &prefill.name, label: l.t("Имя устройства", "Its name"), required: true, focus: true, ..Field::default() }))
+            (field(Field { name: "code", value: &prefill.code, label: l.t("Код", "Code"), required: true, ..Field::default() }))
             button { (l.t("Подключить", "Enrol")) }
         }
     };
@@ -66,7 +66,7 @@ struct Enrol {
     code: String,
 }
 
-async fn enrol(visit: Visit, Form(form): Form<Enrol>) -> Shown {
+async fn enrol(visit: Visit, Form(form): Form<Enrol>) -> PageResult {
     let (kind, then) = match form.kind.as_str() {
         "kiosk" => (AccountKind::Kiosk, "/kiosk"),
         "board" => (AccountKind::Board, "/board"),
@@ -83,8 +83,8 @@ async fn enrol(visit: Visit, Form(form): Form<Enrol>) -> Shown {
         code: String::new(),
         secret,
     };
-    let answer = visit.call(call).await.map_err(|trouble| explained(&visit, trouble))?;
+    let answer = visit.call(call).await.map_err(|error| explain_refusal(&visit, error))?;
     let mut response = Redirect::to(then).into_response();
-    visit.keep_device(&mut response, &answer.session);
+    visit.set_device_cookie(&mut response, &answer.session);
     Ok(response)
 }

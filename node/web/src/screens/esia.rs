@@ -5,17 +5,17 @@
 
 use super::{
     account::wrong_password,
-    sign_in::{entered, explained, own},
+    sign_in::{explain_refusal, local_path, start_session},
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     server::App,
     ui::{
         Language, page,
         parts::{Field, field, note, request},
     },
-    visit::{Signed, Visit},
+    visit::{SignedIn, Visit},
 };
 use axum::{
     Form, Router,
@@ -35,8 +35,8 @@ const TO_BYTES_MAX: usize = 1_000;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/esia/go", get(go))
-        .route("/esia/back", get(back))
+        .route("/esia/go", get(start))
+        .route("/esia/back", get(on_callback))
         .route("/esia/link", get(confirm).post(link))
         .route("/esia/unlink", post(unlink))
 }
@@ -44,7 +44,7 @@ pub fn routes() -> Router<Arc<App>> {
 /// The state of an ESIA authorisation flow, stored in a cookie.
 #[derive(Deserialize, Serialize, Default)]
 #[serde(default)]
-struct Errand {
+struct Flow {
     /// True if the flow links the person's account rather than signing in.
     link: bool,
     /// True if the browser has just signed out of ESIA.
@@ -54,7 +54,7 @@ struct Errand {
     seed: String,
 }
 
-impl Errand {
+impl Flow {
     /// Returns the OAuth `state` value that ESIA must echo. It is a hash of the seed, so it does not reveal
     /// the seed.
     fn state(&self) -> String {
@@ -67,18 +67,18 @@ impl Errand {
 /// The query parameters with which ESIA redirects the browser back.
 #[derive(Deserialize, Serialize, Default)]
 #[serde(default)]
-struct Said {
+struct Callback {
     state: String,
     code: String,
 }
 
-impl Said {
+impl Callback {
     /// Returns the flow that this callback belongs to. Fails if the state does not match the browser's cookie
     /// or ESIA sent no code.
-    fn errand(&self, visit: &Visit) -> Shown<Errand> {
+    fn flow(&self, visit: &Visit) -> PageResult<Flow> {
         let l = visit.l;
-        let errand: Errand = serde_urlencoded::from_str(&visit.esia).unwrap_or_default();
-        let words = if errand.seed.is_empty() || errand.state() != self.state {
+        let flow: Flow = serde_urlencoded::from_str(&visit.esia).unwrap_or_default();
+        let message = if flow.seed.is_empty() || flow.state() != self.state {
             l.t(
                 "Вход был начат не в этом браузере или слишком давно: начните заново",
                 "It was begun in another browser, or too long ago: begin again",
@@ -86,23 +86,23 @@ impl Said {
         } else if self.code.is_empty() {
             l.t("Вход в Госуслугах отменён или не удался", "Signing in at ESIA was cancelled, or has failed")
         } else {
-            return Ok(errand);
+            return Ok(flow);
         };
-        Err(Trouble::new(l, words))
+        Err(PageError::new(l, message))
     }
 }
 
 /// Renders the ESIA button below the password form. The `target` attribute stops the script from fetching the
 /// link, which leads to another site.
-pub fn offer(visit: &Visit, to: &str) -> Markup {
-    let query = serde_urlencoded::to_string([("to", own(to))]).unwrap_or_default();
-    html! { @if visit.app.settings.esia && !visit.is_alone() {
+pub fn sign_in_button(visit: &Visit, to: &str) -> Markup {
+    let query = serde_urlencoded::to_string([("to", local_path(to))]).unwrap_or_default();
+    html! { @if visit.app.settings.esia && !visit.is_offline() {
         p { a.button href={ "/esia/go?" (query) } target="_self" { (visit.l.t("Войти через Госуслуги", "Sign in through ESIA")) } }
     } }
 }
 
 /// Renders the ESIA section of the person's account page.
-pub fn section(signed: &Signed) -> Markup {
+pub fn section(signed: &SignedIn) -> Markup {
     let (l, oid) = (signed.l, signed.me.esia_oid);
     html! { @if signed.visit.app.settings.esia || oid != 0 {
         section {
@@ -121,12 +121,12 @@ pub fn section(signed: &Signed) -> Markup {
 
 /// Renders the error page of a failed ESIA flow. It has its own Back link, because the browser arrives from
 /// another site and has no form to return to.
-fn failed(l: Language, trouble: &Trouble, link: bool) -> Response {
+fn failed(l: Language, error: &PageError, link: bool) -> Response {
     let title = l.t("Вход через Госуслуги", "ESIA");
     let content = html! {
         h1 { (title) }
-        (note(l, false, &trouble.text))
-        @if let Some(oid) = trouble.details.get("oid") {
+        (note(l, false, &error.text))
+        @if let Some(oid) = error.details.get("oid") {
             p { (l.t("Войдите по паролю и привяжите её на странице «Учётная запись» или назовите администратору её номер: ", "Sign in with the password and link it under Account, or tell an administrator its number: ")) strong { (oid) } }
         }
         p { a.button href=(if link { "/account" } else { "/sign-in" }) target="_self" { (l.t("Назад", "Back")) } }
@@ -134,21 +134,19 @@ fn failed(l: Language, trouble: &Trouble, link: bool) -> Response {
     page::bare(l, title, content).into_response()
 }
 
-async fn go(visit: Visit, Query(mut errand): Query<Errand>) -> Response {
-    errand.seed = hex::encode(forms::random::<32>());
-    if errand.to.len() > TO_BYTES_MAX {
-        errand.to.clear();
+async fn start(visit: Visit, Query(mut flow): Query<Flow>) -> Response {
+    flow.seed = hex::encode(forms::random::<32>());
+    if flow.to.len() > TO_BYTES_MAX {
+        flow.to.clear();
     }
-    match visit.call(v1::BeginEsiaRequest { state: errand.state() }).await {
-        Ok(answer) if errand.link && !errand.fresh => {
-            Redirect::to(&sign_out_first(&answer.url)).into_response()
-        }
+    match visit.call(v1::BeginEsiaRequest { state: flow.state() }).await {
+        Ok(answer) if flow.link && !flow.fresh => Redirect::to(&sign_out_first(&answer.url)).into_response(),
         Ok(answer) => {
             let mut response = Redirect::to(&answer.url).into_response();
-            visit.keep_esia(&mut response, &serde_urlencoded::to_string(&errand).unwrap_or_default());
+            visit.set_esia_cookie(&mut response, &serde_urlencoded::to_string(&flow).unwrap_or_default());
             response
         }
-        Err(trouble) => failed(visit.l, &again(&visit, trouble), errand.link),
+        Err(error) => failed(visit.l, &again(&visit, error), flow.link),
     }
 }
 
@@ -157,59 +155,59 @@ async fn go(visit: Visit, Query(mut errand): Query<Errand>) -> Response {
 /// prompt.
 fn sign_out_first(page: &str) -> String {
     #[derive(Deserialize, Default)]
-    struct Ours {
+    struct ClientParams {
         client_id: String,
         redirect_uri: String,
     }
     let (address, query) = page.split_once('?').unwrap_or_default();
-    let ours: Ours = serde_urlencoded::from_str(query).unwrap_or_default();
-    let again = ours.redirect_uri.replace("/esia/back", "/esia/go?link=true&fresh=true");
-    let query = serde_urlencoded::to_string([("client_id", ours.client_id), ("redirect_url", again)]);
+    let params: ClientParams = serde_urlencoded::from_str(query).unwrap_or_default();
+    let again = params.redirect_uri.replace("/esia/back", "/esia/go?link=true&fresh=true");
+    let query = serde_urlencoded::to_string([("client_id", params.client_id), ("redirect_url", again)]);
     let esia = address.split("/aas/").next().unwrap_or_default();
     format!("{esia}/idp/ext/Logout?{}", query.unwrap_or_default())
 }
 
 /// Rewords an error for the ESIA flow. A temporary failure tells the user to start again, because the script
 /// does not retry link navigation.
-fn again(visit: &Visit, trouble: Trouble) -> Trouble {
-    if trouble.status.is_server_error() {
-        let words = visit
+fn again(visit: &Visit, error: PageError) -> PageError {
+    if error.status.is_server_error() {
+        let message = visit
             .l
             .t("Система сейчас не отвечает: начните заново", "The system does not answer now: begin again");
-        return Trouble::new(visit.l, words);
+        return PageError::new(visit.l, message);
     }
-    explained(visit, trouble)
+    explain_refusal(visit, error)
 }
 
-async fn back(visit: Visit, Query(said): Query<Said>) -> Response {
-    let errand = match said.errand(&visit) {
-        Ok(errand) => errand,
-        Err(trouble) => return failed(visit.l, &trouble, !visit.session.is_empty()),
+async fn on_callback(visit: Visit, Query(callback): Query<Callback>) -> Response {
+    let flow = match callback.flow(&visit) {
+        Ok(flow) => flow,
+        Err(error) => return failed(visit.l, &error, !visit.session.is_empty()),
     };
-    if errand.link {
-        let query = serde_urlencoded::to_string(&said).unwrap_or_default();
+    if flow.link {
+        let query = serde_urlencoded::to_string(&callback).unwrap_or_default();
         return Redirect::to(&format!("/esia/link?{query}")).into_response();
     }
-    let secret = forms::secret(&errand.seed, &said.code);
-    let call = v1::SignInByEsiaRequest { meta: None, code: said.code, secret };
+    let secret = forms::secret(&flow.seed, &callback.code);
+    let call = v1::SignInByEsiaRequest { meta: None, code: callback.code, secret };
     let mut response = match visit.call(call).await {
-        Ok(answer) => entered(&visit, &answer.session, &errand.to),
-        Err(trouble) => failed(visit.l, &again(&visit, trouble), false),
+        Ok(answer) => start_session(&visit, &answer.session, &flow.to),
+        Err(error) => failed(visit.l, &again(&visit, error), false),
     };
-    visit.keep_esia(&mut response, "");
+    visit.set_esia_cookie(&mut response, "");
     response
 }
 
-async fn confirm(signed: Signed, Query(said): Query<Said>) -> Shown<Markup> {
+async fn confirm(signed: SignedIn, Query(callback): Query<Callback>) -> PageResult<Markup> {
     let l = signed.l;
-    said.errand(&signed.visit)?;
+    callback.flow(&signed.visit)?;
     let title = l.t("Привязать Госуслуги", "Link ESIA");
     let content = html! {
         h1 { (title) }
         p { (l.t("Остался один шаг: подтвердите своим паролем от «Окна», что это вы.", "One step is left: confirm with your password of Okno that it is you.")) }
         form method="post" action="/esia/link" {
             (request())
-            input type="hidden" name="code" value=(said.code);
+            input type="hidden" name="code" value=(callback.code);
             (field(Field { name: "password", label: l.t("Ваш пароль", "Your password"), kind: "password", autocomplete: "current-password", required: true, focus: true, ..Field::default() }))
             button { (l.t("Привязать", "Link")) }
         }
@@ -219,22 +217,22 @@ async fn confirm(signed: Signed, Query(said): Query<Said>) -> Shown<Markup> {
 
 #[derive(Deserialize, Default)]
 #[serde(default)]
-struct Sent {
+struct LinkForm {
     request: String,
     code: String,
     password: String,
 }
 
-async fn link(signed: Signed, Form(form): Form<Sent>) -> Shown {
+async fn link(signed: SignedIn, Form(form): Form<LinkForm>) -> PageResult {
     let call =
         v1::LinkEsiaRequest { meta: forms::meta(&form.request, 0), code: form.code, password: form.password };
-    signed.call(call).await.map_err(|trouble| wrong_password(&signed, trouble, "password"))?;
+    signed.call(call).await.map_err(|error| wrong_password(&signed, error, "password"))?;
     let mut response = Redirect::to("/account").into_response();
-    signed.visit.keep_esia(&mut response, "");
+    signed.visit.set_esia_cookie(&mut response, "");
     Ok(response)
 }
 
-async fn unlink(signed: Signed, Form(form): Form<Sent>) -> Shown {
+async fn unlink(signed: SignedIn, Form(form): Form<LinkForm>) -> PageResult {
     let meta = forms::meta(&form.request, 0);
     signed.call(v1::SetEsiaLinkRequest { meta, id: signed.me.id.clone(), oid: 0 }).await?;
     Ok(Redirect::to("/account").into_response())

@@ -28,9 +28,9 @@ mod sign_in;
 mod signing;
 
 use crate::{
-    error::Trouble,
+    error::PageError,
     server::App,
-    visit::{Signed, Visit},
+    visit::{SignedIn, Visit},
 };
 use axum::{
     Router,
@@ -69,7 +69,7 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 /// Redirects to the start page of the person's role.
-async fn home(signed: Signed) -> Redirect {
+async fn home(signed: SignedIn) -> Redirect {
     Redirect::to(match signed.me.role.as_str() {
         "administrator" => "/admin/people",
         "auditor" => "/account",
@@ -78,15 +78,15 @@ async fn home(signed: Signed) -> Redirect {
 }
 
 /// Builds a URL from a path and query parameters, omitting parameters with empty values.
-fn address(path: &str, asks: &[(&str, &str)]) -> String {
-    let asks: Vec<_> = asks.iter().filter(|(_, value)| !value.is_empty()).collect();
+fn url_with(path: &str, params: &[(&str, &str)]) -> String {
+    let params: Vec<_> = params.iter().filter(|(_, value)| !value.is_empty()).collect();
     // Encoding string pairs cannot fail.
-    format!("{path}?{}", serde_urlencoded::to_string(asks).unwrap_or_default())
+    format!("{path}?{}", serde_urlencoded::to_string(params).unwrap_or_default())
 }
 
 /// The fallback handler, which returns the "no such page" error.
-pub async fn lost(visit: Visit) -> Response {
-    Trouble::not_found(visit.l).into_response()
+pub async fn not_found(visit: Visit) -> Response {
+    PageError::not_found(visit.l).into_response()
 }
 
 #[cfg(test)]
@@ -95,6 +95,6 @@ mod tests {
 
     #[test]
     fn addresses_have_what_is_asked_for() {
-        assert_eq!(address("/head", &[("office", "а&b"), ("day", "")]), "/head?office=%D0%B0%26b");
+        assert_eq!(url_with("/head", &[("office", "а&b"), ("day", "")]), "/head?office=%D0%B0%26b");
     }
 }

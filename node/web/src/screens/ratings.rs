@@ -6,7 +6,7 @@
 
 use super::applicant::frame;
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     server::App,
     ui::{
@@ -35,13 +35,13 @@ pub const CRITERIA: [(&str, &str, &str); 5] = [
 ];
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/mark", get(begin).post(ask)).route("/mark/give", post(give))
+    Router::new().route("/mark", get(begin).post(show_questions)).route("/mark/give", post(give))
 }
 
 /// The fields of all rating forms. A rating that was not chosen is 0.
 #[derive(Deserialize, Default)]
 #[serde(default)]
-pub struct Sent {
+pub struct RatingForm {
     request: String,
     pub number: String,
     code: String,
@@ -53,7 +53,7 @@ pub struct Sent {
     pub phone: String,
 }
 
-impl Sent {
+impl RatingForm {
     fn receipt(&self) -> Option<v1::Receipt> {
         Some(v1::Receipt { number: self.number.clone(), code: self.code.clone() })
     }
@@ -73,7 +73,7 @@ impl Sent {
     }
 
     /// Renders hidden fields that pass the case number and the ratings on to the next form.
-    pub fn carried(&self) -> Markup {
+    pub fn hidden_fields(&self) -> Markup {
         let marks = [self.time, self.queue, self.staff, self.comfort, self.information];
         html! {
             input type="hidden" name="number" value=(self.number);
@@ -109,15 +109,15 @@ pub fn thanks(l: Language) -> &'static str {
 
 /// Refuses a rating from a staff session or a workstation. Officers have seen the code on the receipt, so
 /// this at least stops them from rating from their desk.
-fn not_of_staff(visit: &Visit) -> Shown<()> {
+fn refuse_staff(visit: &Visit) -> PageResult<()> {
     if visit.session.is_empty() && !visit.device.starts_with("workstation.") {
         return Ok(());
     }
-    let words = visit.l.t(
+    let message = visit.l.t(
         "С рабочего места оценку поставить нельзя: заявитель делает это сам, на терминале или со своего телефона.",
         "Marks are not given from a workplace: the applicant does it, at the kiosk or from their own telephone.",
     );
-    Err(Trouble::new(visit.l, words))
+    Err(PageError::new(visit.l, message))
 }
 
 /// The query of a link to the rating page. It may prefill the case number, but never the code.
@@ -148,10 +148,10 @@ async fn begin(visit: Visit, Query(link): Query<Link>) -> Markup {
     frame(l, title, content)
 }
 
-async fn ask(visit: Visit, Form(sent): Form<Sent>) -> Shown<Markup> {
+async fn show_questions(visit: Visit, Form(sent): Form<RatingForm>) -> PageResult<Markup> {
     let l = visit.l;
-    not_of_staff(&visit)?;
-    super::applicant::complete(l, &sent.number, &sent.code)?;
+    refuse_staff(&visit)?;
+    super::applicant::check_digits(l, &sent.number, &sent.code)?;
     let checked = visit.call(sent.check()).await?;
     let title = l.t("Оцените услугу", "Rate the service");
     let content = html! {
@@ -174,9 +174,9 @@ async fn ask(visit: Visit, Form(sent): Form<Sent>) -> Shown<Markup> {
     Ok(frame(l, title, content))
 }
 
-async fn give(visit: Visit, Form(sent): Form<Sent>) -> Shown<Markup> {
+async fn give(visit: Visit, Form(form): Form<RatingForm>) -> PageResult<Markup> {
     let l = visit.l;
-    not_of_staff(&visit)?;
-    visit.call(sent.give()).await?;
+    refuse_staff(&visit)?;
+    visit.call(form.give()).await?;
     Ok(frame(l, thanks(l), html! { section.state data-state="CASE_STATE_ISSUED" { h1 { (thanks(l)) } } }))
 }

@@ -1,14 +1,14 @@
 //! Signing in, signing out and switching the language.
 
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     server::App,
     ui::{
         page,
         parts::{Field, field, request, seed},
     },
-    visit::{Signed, Visit},
+    visit::{SignedIn, Visit},
 };
 use axum::{
     Form, Router,
@@ -30,19 +30,19 @@ pub fn routes() -> Router<Arc<App>> {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Ask {
+struct SignInQuery {
     /// The path to continue to after signing in.
     to: String,
 }
 
-async fn show(visit: Visit, Query(ask): Query<Ask>) -> Markup {
+async fn show(visit: Visit, Query(query): Query<SignInQuery>) -> Markup {
     let l = visit.l;
     let content = html! {
         h1 { (l.t("Вход", "Sign in")) }
-        @if visit.is_alone() { p.note { (l.t("Офис работает без связи. Его сотрудники входят как обычно, с паролем.", "The office works alone. Its people sign in as usual, with their passwords.")) } }
+        @if visit.is_offline() { p.note { (l.t("Офис работает без связи. Его сотрудники входят как обычно, с паролем.", "The office works alone. Its people sign in as usual, with their passwords.")) } }
         form method="post" action="/sign-in" {
             (request()) (seed())
-            input type="hidden" name="to" value=(own(&ask.to));
+            input type="hidden" name="to" value=(local_path(&query.to));
             (field(Field {
                 name: "name", label: l.t("Имя для входа", "Name"), autocomplete: "username", required: true, focus: true,
                 ..Field::default()
@@ -58,9 +58,9 @@ async fn show(visit: Visit, Query(ask): Query<Ask>) -> Markup {
             }))
             button { (l.t("Войти", "Sign in")) }
         }
-        (super::esia::offer(&visit, &ask.to))
+        (super::esia::sign_in_button(&visit, &query.to))
         form.plain method="post" action="/language" {
-            input type="hidden" name="to" value=(own(&ask.to));
+            input type="hidden" name="to" value=(local_path(&query.to));
             button.plain name="language" value=(l.other().tag()) { (l.t("English", "По-русски")) }
         }
     };
@@ -69,12 +69,12 @@ async fn show(visit: Visit, Query(ask): Query<Ask>) -> Markup {
 
 /// Returns `to` if it is a local path other than the sign-in and sign-out pages, and `/` otherwise. This
 /// prevents open redirects through a link to the sign-in page.
-pub fn own(to: &str) -> &str {
+pub fn local_path(to: &str) -> &str {
     let bytes = to.as_bytes();
     // Browsers strip control characters from URLs, so `/\t/host` would become `//host`.
     let plain = !bytes.iter().any(u8::is_ascii_control);
-    let ours = plain && bytes.first() == Some(&b'/') && !matches!(bytes.get(1), Some(b'/' | b'\\'));
-    if ours && !to.starts_with("/sign-") { to } else { "/" }
+    let is_local = plain && bytes.first() == Some(&b'/') && !matches!(bytes.get(1), Some(b'/' | b'\\'));
+    if is_local && !to.starts_with("/sign-") { to } else { "/" }
 }
 
 #[derive(Deserialize)]
@@ -89,7 +89,7 @@ struct SignIn {
     to: String,
 }
 
-async fn sign_in(visit: Visit, Form(form): Form<SignIn>) -> Shown {
+async fn sign_in(visit: Visit, Form(form): Form<SignIn>) -> PageResult {
     let l = visit.l;
     let secret = forms::secret(&form.seed, &form.password);
     let call = v1::SignInRequest {
@@ -100,48 +100,49 @@ async fn sign_in(visit: Visit, Form(form): Form<SignIn>) -> Shown {
         code: form.code,
         secret,
     };
-    let answer = visit.call(call).await.map_err(|trouble| explained(&visit, trouble))?;
+    let answer = visit.call(call).await.map_err(|error| explain_refusal(&visit, error))?;
     tracing::debug!(language = l.tag(), "somebody has signed in");
-    Ok(entered(&visit, &answer.session, &form.to))
+    Ok(start_session(&visit, &answer.session, &form.to))
 }
 
 /// Stores a new session in the browser's cookie and redirects to `to`.
-pub fn entered(visit: &Visit, session: &str, to: &str) -> Response {
-    let mut response = Redirect::to(own(to)).into_response();
-    visit.keep_session(&mut response, session);
+pub fn start_session(visit: &Visit, session: &str, to: &str) -> Response {
+    let mut response = Redirect::to(local_path(to)).into_response();
+    visit.set_session_cookie(&mut response, session);
     // Renew the device cookie, so that a workstation's key lasts as long as someone works there.
     if !visit.device.is_empty() {
-        visit.keep_device(&mut response, &visit.device);
+        visit.set_device_cookie(&mut response, &visit.device);
     }
     response
 }
 
 /// Adds advice on what to do next to a refused sign-in.
-pub fn explained(visit: &Visit, mut trouble: Trouble) -> Trouble {
+pub fn explain_refusal(visit: &Visit, mut error: PageError) -> PageError {
     let l = visit.l;
-    if trouble.is("SIGN_IN_LOCKED") {
-        let seconds: u64 = trouble.details.get("seconds").and_then(|text| text.parse().ok()).unwrap_or(60);
-        trouble.text = match l.tag() {
-            "en" => format!("Too many wrong tries. Wait {} and try again.", waiting(seconds, ["s", "min"])),
+    if error.is("SIGN_IN_LOCKED") {
+        let seconds: u64 = error.details.get("seconds").and_then(|text| text.parse().ok()).unwrap_or(60);
+        error.text = match l.tag() {
+            "en" => {
+                format!("Too many wrong tries. Wait {} and try again.", format_wait(seconds, ["s", "min"]))
+            }
             _ => format!(
                 "Слишком много неверных попыток. Подождите {} и попробуйте снова. Забыли пароль — попросите администратора.",
-                waiting(seconds, ["с", "мин"])
+                format_wait(seconds, ["с", "мин"])
             ),
         };
-    } else if trouble.is("SECOND_FACTOR_NEEDED") {
-        trouble = trouble.at(
+    } else if error.is("SECOND_FACTOR_NEEDED") {
+        error = error.with_field(
             "code",
             l.t("Введите код, который показывает приложение", "Type the code that the authenticator shows"),
         );
-    } else if trouble.is("REQUEST_ID_REUSED") {
+    } else if error.is("REQUEST_ID_REUSED") {
         // The same form was resubmitted with another password, after a refusal that the cluster remembers.
-        trouble.text =
-            l.t("Обновите страницу и войдите снова", "Reload the page and sign in again").to_owned();
+        error.text = l.t("Обновите страницу и войдите снова", "Reload the page and sign in again").to_owned();
     }
-    trouble
+    error
 }
 
-fn waiting(seconds: u64, [short, long]: [&str; 2]) -> String {
+fn format_wait(seconds: u64, [short, long]: [&str; 2]) -> String {
     if seconds < 90 { format!("{seconds} {short}") } else { format!("{} {long}", seconds.div_ceil(60)) }
 }
 
@@ -150,25 +151,25 @@ struct SignOut {
     request: String,
 }
 
-async fn sign_out(signed: Signed, Form(form): Form<SignOut>) -> Shown {
+async fn sign_out(signed: SignedIn, Form(form): Form<SignOut>) -> PageResult {
     signed.call(v1::SignOutRequest { meta: forms::meta(&form.request, 0) }).await?;
     let mut response = Redirect::to("/sign-in").into_response();
-    signed.visit.keep_session(&mut response, "");
+    signed.visit.set_session_cookie(&mut response, "");
     Ok(response)
 }
 
 #[derive(Deserialize)]
-struct Choice {
+struct LanguageForm {
     language: String,
     #[serde(default)]
     to: String,
 }
 
-async fn language(visit: Visit, Form(choice): Form<Choice>) -> Response {
+async fn language(visit: Visit, Form(choice): Form<LanguageForm>) -> Response {
     use crate::ui::Language;
     let language = if choice.language == "en" { Language::English } else { Language::Russian };
-    let mut response = Redirect::to(own(&choice.to)).into_response();
-    visit.keep_language(&mut response, language);
+    let mut response = Redirect::to(local_path(&choice.to)).into_response();
+    visit.set_language_cookie(&mut response, language);
     response
 }
 
@@ -187,7 +188,7 @@ mod tests {
             ("https://evil.example", "/"),
             ("/sign-out", "/"),
         ] {
-            assert_eq!(own(to), then);
+            assert_eq!(local_path(to), then);
         }
     }
 }

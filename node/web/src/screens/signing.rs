@@ -5,20 +5,20 @@
 //! signature takes the same path.
 
 use super::{
-    cases::WORKERS,
-    files::{self, Brought},
+    cases::CASE_ROLES,
+    files::{self, UploadForm},
     scans::view::download,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     server::App,
     ui::{
         Language, page,
-        parts::{act, note, nothing, request},
+        parts::{action_form, empty_message, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -35,16 +35,16 @@ use serde::Deserialize;
 use std::{sync::Arc, time::Duration};
 
 /// The deadline for re-checking a signature. It is long because a large scan must be read in full.
-const CHECKED_WITHIN: Duration = Duration::from_secs(120);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The URL path parameters: the case id, and the kind and number of the signed item.
-type About = Path<(String, String, u32)>;
+type SubjectPath = Path<(String, String, u32)>;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/cases/{id}/signatures", get(list))
         .route("/cases/{id}/signatures/{kind}/{number}", get(statement))
-        .route("/files/signatures/{id}/{kind}/{number}", files::receives(sign))
+        .route("/files/signatures/{id}/{kind}/{number}", files::upload_route(sign))
         .route("/files/signatures/{id}/{kind}/{number}/check", post(check))
 }
 
@@ -63,7 +63,7 @@ pub fn tag(l: Language, check: SignatureCheck) -> Markup {
 
 /// Renders the badge of a signature check, followed by the signer's name or the reason why the signature is
 /// invalid.
-pub fn found(l: Language, check: SignatureCheck, finding: Option<&SignatureFinding>) -> Markup {
+pub fn check_result(l: Language, check: SignatureCheck, finding: Option<&SignatureFinding>) -> Markup {
     html! { (tag(l, check)) @if let Some(finding) = finding { " " (finding.name) (finding.why) } }
 }
 
@@ -73,7 +73,7 @@ pub fn statement_form(
     l: Language,
     stated: &v1::GetStatementResponse,
     action: &str,
-    words: &str,
+    button: &str,
     fields: Markup,
 ) -> Markup {
     let bytes: String = stated.text.bytes().map(|byte| format!("%{byte:02X}")).collect();
@@ -83,7 +83,7 @@ pub fn statement_form(
             h2 { (l.t("Вы подписываете этот текст", "You sign this text")) }
             pre #statement lang="ru" { (stated.text) }
             p { (l.t("Файл для подписи: ", "The file to sign: ")) a #to-sign href=(file) download=(stated.name) { (stated.name) } }
-            (form(l, "sign", action, &stated.id, words, fields))
+            (form(l, "sign", action, &stated.id, button, fields))
         }
     }
 }
@@ -106,28 +106,34 @@ pub fn form(l: Language, id: &str, action: &str, signs: &str, words: &str, field
 }
 
 /// Returns the signature file uploaded with a signing form, or an error if none was chosen.
-pub fn brought(form: &Brought) -> Shown<v1::NamedFile> {
+pub fn uploaded_signature(form: &UploadForm) -> PageResult<v1::NamedFile> {
     let l = form.signed.l;
-    let missing =
-        || Trouble::new(l, "").at("certificate", l.t("Выберите файл подписи", "Choose the signature's file"));
+    let missing = || {
+        PageError::new(l, "")
+            .with_field("certificate", l.t("Выберите файл подписи", "Choose the signature's file"))
+    };
     form.files("certificate").first().map(files::named).ok_or_else(missing)
 }
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Asked {
+struct ListQuery {
     done: String,
 }
 
-async fn list(signed: Signed, Path(id): Path<String>, Query(asked): Query<Asked>) -> Shown<Markup> {
-    signed.needs(&["officer", "head", "auditor"])?;
+async fn list(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Query(query): Query<ListQuery>,
+) -> PageResult<Markup> {
+    signed.require_role(&["officer", "head", "auditor"])?;
     let l = signed.l;
     let all = signed.call(v1::ListSignaturesRequest { read: None, case_id: id.clone() }).await?;
     let (title, offset) = (l.t("Подписи", "Signatures"), all.utc_offset_minutes);
     let content = html! {
         @if signed.me.role != "auditor" { p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) } } }
         h1 { (title) }
-        @match asked.done.as_str() {
+        @match query.done.as_str() {
             "signed" => (note(l, true, l.t("Подпись проверена и сохранена в деле", "The signature is checked and kept in the case"))),
             "kept" => (note(l, false, l.t("Подпись сохранена, но проверить её сейчас нельзя. Проверьте её позже на этой странице.", "The signature is kept, but cannot be checked now. Check it later on this page."))),
             "good" => (note(l, true, l.t("Проверено заново: подпись верна", "Checked again: the signature is good"))),
@@ -136,7 +142,7 @@ async fn list(signed: Signed, Path(id): Path<String>, Query(asked): Query<Asked>
         }
         section #signable.panel {
             h2 { (l.t("Решения и запросы", "Decisions and requests")) }
-            @if all.signable.is_empty() { (nothing(l.t("Решений пока нет", "Nothing is decided yet"))) } @else {
+            @if all.signable.is_empty() { (empty_message(l.t("Решений пока нет", "Nothing is decided yet"))) } @else {
                 table {
                     thead { tr { th { (l.t("Что", "What")) } th { (l.t("Кто решил", "Decided by")) } th { (l.t("Когда", "When")) } th { (l.t("Подпись", "Signature")) } } }
                     tbody { @for one in &all.signable {
@@ -157,7 +163,7 @@ async fn list(signed: Signed, Path(id): Path<String>, Query(asked): Query<Asked>
         }
         section #signatures.panel {
             h2 { (l.t("Кто что подписал", "Who signed what")) }
-            @if all.signatures.is_empty() { (nothing(l.t("Подписей пока нет", "No signatures yet"))) } @else {
+            @if all.signatures.is_empty() { (empty_message(l.t("Подписей пока нет", "No signatures yet"))) } @else {
                 table {
                     thead { tr { th { (l.t("Что", "What")) } th { (l.t("Кто приложил", "Brought by")) } th { (l.t("Проверка", "Check")) } th.unprinted { span.unseen { (l.t("Действия", "Actions")) } } } }
                     tbody { @for one in &all.signatures { (row(l, &id, one, offset)) } }
@@ -179,7 +185,7 @@ fn row(l: Language, case: &str, one: &v1::CaseSignature, offset: i32) -> Markup 
             th scope="row" { (one.title) small { (download(&content)) " · " (download(&signature)) } }
             td { (one.by_name) small { (time::moment(one.at.as_ref(), offset)) } }
             td {
-                (found(l, one.check(), one.finding.as_ref()))
+                (check_result(l, one.check(), one.finding.as_ref()))
                 @if let Some(finding) = one.finding.as_ref().filter(|_| one.check() == SignatureCheck::Valid) {
                     small { (l.t("Сертификат ", "Certificate ")) (finding.serial) ", " (time::date(finding.valid_from.as_ref(), offset)) " — " (time::date(finding.valid_until.as_ref(), offset)) }
                     small { (l.t("Выдан: ", "Issued by: ")) (finding.issuer) }
@@ -187,15 +193,15 @@ fn row(l: Language, case: &str, one: &v1::CaseSignature, offset: i32) -> Markup 
                     @if !finding.revocation_checked { span.tag.unchecked { (l.t("отзыв сертификата не проверялся", "revocation was not checked")) } }
                 }
             }
-            td.actions.unprinted { (act(&format!("/files/signatures/{case}/{}/{}/check", subject.kind, subject.number), l.t("Проверить заново", "Check again"), "", "small", fields)) }
+            td.actions.unprinted { (action_form(&format!("/files/signatures/{case}/{}/{}/check", subject.kind, subject.number), l.t("Проверить заново", "Check again"), "", "small", fields)) }
         }
     }
 }
 
 async fn stated(
-    signed: &Signed,
+    signed: &SignedIn,
     (case_id, kind, number): (String, String, u32),
-) -> Shown<v1::GetStatementResponse> {
+) -> PageResult<v1::GetStatementResponse> {
     signed
         .call(v1::GetStatementRequest {
             unsent: None,
@@ -206,10 +212,10 @@ async fn stated(
         .await
 }
 
-async fn statement(signed: Signed, Path(about): About) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
-    let (l, stated) = (signed.l, stated(&signed, about.clone()).await?);
-    let (id, kind, number) = about;
+async fn statement(signed: SignedIn, Path(subject): SubjectPath) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
+    let (l, stated) = (signed.l, stated(&signed, subject.clone()).await?);
+    let (id, kind, number) = subject;
     let action = format!("/files/signatures/{id}/{kind}/{number}");
     let content = html! {
         p { a href=(path(&id)) { "← " (l.t("К подписям", "To the signatures")) } }
@@ -219,17 +225,17 @@ async fn statement(signed: Signed, Path(about): About) -> Shown<Markup> {
     Ok(page::full(&signed, &stated.title, content))
 }
 
-fn back(case: &str, done: &str) -> Shown {
+fn back(case: &str, done: &str) -> PageResult {
     Ok(Redirect::to(&format!("{}?done={done}", path(case))).into_response())
 }
 
-async fn sign(Path((id, kind, number)): About, form: Brought) -> Shown {
+async fn sign(Path((id, kind, number)): SubjectPath, form: UploadForm) -> PageResult {
     let request = v1::SignStatementRequest {
         meta: forms::meta(form.text("request"), 0),
         case_id: id.clone(),
         subject: Some(v1::SignedSubject { kind, number }),
         signs: form.text("signs").to_owned(),
-        signature: Some(brought(&form)?),
+        signature: Some(uploaded_signature(&form)?),
     };
     back(
         &id,
@@ -239,16 +245,16 @@ async fn sign(Path((id, kind, number)): About, form: Brought) -> Shown {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Pair {
+struct CheckForm {
     content: String,
     signature: String,
 }
 
 async fn check(
-    signed: Signed,
-    Path((id, kind, number)): About,
-    Form(Pair { content, signature }): Form<Pair>,
-) -> Shown {
+    signed: SignedIn,
+    Path((id, kind, number)): SubjectPath,
+    Form(CheckForm { content, signature }): Form<CheckForm>,
+) -> PageResult {
     let request = v1::CheckSignatureRequest {
         read: None,
         case_id: id.clone(),
@@ -256,9 +262,9 @@ async fn check(
         content,
         signature,
     };
-    let options = CallOptions { deadline: Some(CHECKED_WITHIN), ..CallOptions::default() };
+    let options = CallOptions { deadline: Some(CHECK_TIMEOUT), ..CallOptions::default() };
     let answer =
-        signed.client.call_with(request, options).await.map_err(|error| Trouble::of(signed.l, &error))?;
+        signed.client.call_with(request, options).await.map_err(|error| PageError::of(signed.l, &error))?;
     back(
         &id,
         if answer.response.signature.is_some_and(|one| one.check() == SignatureCheck::Valid) {

@@ -63,9 +63,9 @@ pub fn number(number: &str) -> String {
 }
 
 /// Renders the cluster's active notices, for staff who need to know about a problem but cannot fix it.
-pub fn notices(l: Language, standing: &[Notice]) -> Markup {
+pub fn notices(l: Language, active: &[Notice]) -> Markup {
     html! {
-        @for notice in standing {
+        @for notice in active {
             p.notice data-kind=(notice.kind) { (if l == Language::English { &notice.text_en } else { &notice.text_ru }) }
         }
     }

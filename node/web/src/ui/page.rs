@@ -2,17 +2,17 @@
 //! stays open.
 
 use super::{Language, labels};
-use crate::{assets, screens::office::banner::Notice, visit::Signed};
+use crate::{assets, screens::office::banner::LinkBanner, visit::SignedIn};
 use maud::{DOCTYPE, Markup, html};
 
 /// A menu item: its path, its Russian and English labels, and the roles that see it.
-type Place = (&'static str, &'static str, &'static str, &'static [&'static str]);
+type MenuItem = (&'static str, &'static str, &'static str, &'static [&'static str]);
 
 const OFFICERS: &[&str] = &["officer", "head"];
 const HEADS: &[&str] = &["head"];
-const KEEPERS: &[&str] = &["administrator"];
+const ADMINS: &[&str] = &["administrator"];
 
-const PLACES: &[Place] = &[
+const MENU: &[MenuItem] = &[
     ("/desk", "Приём", "Reception", OFFICERS),
     ("/inbox", "Входящие", "Inbox", OFFICERS),
     ("/cases", "Дела", "Cases", OFFICERS),
@@ -23,17 +23,17 @@ const PLACES: &[Place] = &[
     ("/complaints", "Жалобы", "Complaints", OFFICERS),
     ("/guides", "Подсказки", "Guides", OFFICERS),
     ("/head", "Показатели", "Figures", HEADS),
-    ("/admin/people", "Сотрудники", "People", KEEPERS),
-    ("/admin/offices", "Офисы и окна", "Offices and windows", KEEPERS),
-    ("/admin/queue", "Очередь", "Queue", KEEPERS),
-    ("/admin/catalogue", "Каталог", "Catalogue", KEEPERS),
-    ("/admin/guides", "Подсказки", "Guides", KEEPERS),
-    ("/admin/registers", "Реестры", "Registers", KEEPERS),
-    ("/admin/forms", "Бланки", "Forms", KEEPERS),
-    ("/admin/devices", "Устройства", "Devices", KEEPERS),
-    ("/admin/machines", "Серверы офисов", "Office machines", KEEPERS),
+    ("/admin/people", "Сотрудники", "People", ADMINS),
+    ("/admin/offices", "Офисы и окна", "Offices and windows", ADMINS),
+    ("/admin/queue", "Очередь", "Queue", ADMINS),
+    ("/admin/catalogue", "Каталог", "Catalogue", ADMINS),
+    ("/admin/guides", "Подсказки", "Guides", ADMINS),
+    ("/admin/registers", "Реестры", "Registers", ADMINS),
+    ("/admin/forms", "Бланки", "Forms", ADMINS),
+    ("/admin/devices", "Устройства", "Devices", ADMINS),
+    ("/admin/machines", "Серверы офисов", "Office machines", ADMINS),
     ("/head/reports", "Отчёты", "Reports", &["administrator", "auditor"]),
-    ("/admin/cluster", "Система", "System", KEEPERS),
+    ("/admin/cluster", "Система", "System", ADMINS),
 ];
 
 fn document(l: Language, title: &str, body: Markup) -> Markup {
@@ -79,20 +79,20 @@ pub fn visitors(
 }
 
 /// Renders a page for a signed-in person, with the role's menu and, for officers and heads, the queue strip.
-pub fn full(signed: &Signed, title: &str, content: Markup) -> Markup {
+pub fn full(signed: &SignedIn, title: &str, content: Markup) -> Markup {
     let l = signed.l;
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     // Hide the menu until the password and second factor have been set up.
     let working = !signed.me.password_due && !signed.me.second_factor_due;
-    let places = PLACES.iter().filter(|(.., roles)| working && roles.contains(&signed.me.role.as_str()));
+    let menu = MENU.iter().filter(|(.., roles)| working && roles.contains(&signed.me.role.as_str()));
     let officer = working && OFFICERS.contains(&signed.me.role.as_str());
-    let line = Notice::of(signed);
+    let line = LinkBanner::of(signed);
     let body = html! {
         body data-live=[working.then_some("/live")] {
             a.skip href="#main" { (l.t("К содержанию", "To the content")) }
             header {
                 nav aria-label=(l.t("Разделы", "Sections")) {
-                    @for (address, russian, english, _) in places {
+                    @for (address, russian, english, _) in menu {
                         a href=(address) aria-current=[path.starts_with(address).then_some("page")] { (l.t(russian, english)) }
                     }
                     @if officer {
@@ -105,8 +105,8 @@ pub fn full(signed: &Signed, title: &str, content: Markup) -> Markup {
                     form method="post" action="/sign-out" { (super::parts::request()) button.plain { (l.t("Выйти", "Sign out")) } }
                 }
             }
-            section #line aria-label=(l.t("Связь офиса с центром", "The office's line")) { (line.shown) }
-            p #line-said.unseen role="status" { (line.said) }
+            section #line aria-label=(l.t("Связь офиса с центром", "The office's line")) { (line.markup) }
+            p #line-said.unseen role="status" { (line.announcement) }
             div #notices aria-live="polite" {}
             @if officer { section #strip aria-label=(l.t("Очередь", "Queue")) {} }
             main #main tabindex="-1" { (content) }

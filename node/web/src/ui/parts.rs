@@ -26,7 +26,7 @@ pub struct Field<'a> {
     /// True if the field holds digits, so that phones show a numeric keypad.
     pub digits: bool,
     /// The validation error to display, or empty.
-    pub wrong: &'a str,
+    pub error: &'a str,
     /// True if the value was prefilled rather than typed.
     pub filled: bool,
     /// A live lookup: the path to fetch while the user types, and the CSS selector of the element that shows
@@ -45,9 +45,9 @@ pub fn field(field: Field<'_>) -> Markup {
             input id=(id) name=(field.name) type=(kind) value=(field.value) autocomplete=(fill)
                 required[field.required] autofocus[field.focus] inputmode=[field.digits.then_some("numeric")]
                 aria-describedby=[(!field.hint.is_empty()).then_some(&hint)] spellcheck="false"
-                aria-invalid=[(!field.wrong.is_empty()).then_some("true")] class=[field.filled.then_some("filled")]
+                aria-invalid=[(!field.error.is_empty()).then_some("true")] class=[field.filled.then_some("filled")]
                 data-find=[field.find.map(|(path, _)| path)] data-into=[field.find.map(|(_, place)| place)];
-            @if !field.wrong.is_empty() { small.wrong { (field.wrong) } }
+            @if !field.error.is_empty() { small.wrong { (field.error) } }
             @if !field.hint.is_empty() { small id=(hint) { (field.hint) } }
         }
     }
@@ -72,19 +72,19 @@ pub fn choice<'a>(
 
 /// Renders a form with a single button. It carries a request id, so resubmitting it does not repeat the
 /// action.
-pub fn act(action: &str, words: &str, key: &str, class: &str, fields: Markup) -> Markup {
+pub fn action_form(action: &str, text: &str, key: &str, class: &str, fields: Markup) -> Markup {
     html! {
         form.act method="post" action=(action) {
             (request())
             (fields)
-            button class=(class) data-key=[(!key.is_empty()).then_some(key)] { (words) @if !key.is_empty() { " " kbd { (key) } } }
+            button class=(class) data-key=[(!key.is_empty()).then_some(key)] { (text) @if !key.is_empty() { " " kbd { (key) } } }
         }
     }
 }
 
 /// Renders the hidden field with a form's request id. See [`forms::meta`].
 pub fn request() -> Markup {
-    html! { input type="hidden" name="request" value=(forms::fresh()); }
+    html! { input type="hidden" name="request" value=(forms::new_id()); }
 }
 
 /// Renders a hidden random seed. The session's secret is derived from it and the password, so a resubmitted
@@ -94,12 +94,12 @@ pub fn seed() -> Markup {
 }
 
 /// Renders the message displayed in place of an empty list.
-pub fn nothing(words: &str) -> Markup {
-    html! { p.nothing { (words) } }
+pub fn empty_message(text: &str) -> Markup {
+    html! { p.nothing { (text) } }
 }
 
 /// Renders the placeholder for a page section that an office cannot display while it is offline.
-pub fn waits_for_line(l: Language, id: &str, title: &str) -> Markup {
+pub fn offline_section(l: Language, id: &str, title: &str) -> Markup {
     html! {
         section.panel.unprinted id=(id) {
             h2 { (title) }
@@ -109,7 +109,8 @@ pub fn waits_for_line(l: Language, id: &str, title: &str) -> Markup {
 }
 
 /// Renders a status message: a success if `good` is set, and a warning otherwise.
-pub fn note(l: Language, good: bool, words: &str) -> Markup {
-    let said = if good { l.t("Готово: ", "Done: ") } else { l.t("Внимание: ", "Attention: ") };
-    html! { p.note.good[good] role="status" { span.unseen { (said) } (words) } }
+pub fn note(l: Language, good: bool, text: &str) -> Markup {
+    let prefix =
+        if good { l.t("Готово: ", "Done: ") } else { l.t("Внимание: ", "Attention: ") };
+    html! { p.note.good[good] role="status" { span.unseen { (prefix) } (text) } }
 }

@@ -50,7 +50,7 @@ pub fn now(offset_minutes: i32) -> DateTime {
 }
 
 /// Parses a date as people type it: `1.2.2026`, `01/02/2026`, `2026-02-01` or `01022026`.
-pub fn typed(text: &str) -> Option<Date> {
+pub fn parse_date(text: &str) -> Option<Date> {
     let plain = |letter: char| if letter.is_ascii_digit() { letter } else { '.' };
     let text: String = text.trim().chars().map(plain).collect();
     let date = ["%d.%m.%Y", "%Y.%m.%d", "%d%m%Y"].iter().find_map(|form| Date::strptime(form, &text).ok())?;
@@ -94,15 +94,15 @@ pub fn running(since: Option<&prost_types::Timestamp>) -> Markup {
     running_within(since, u32::MAX, "")
 }
 
-/// Renders a running timer like [`running`], which is flagged with `words` once it exceeds `minutes`.
-pub fn running_within(since: Option<&prost_types::Timestamp>, minutes: u32, words: &str) -> Markup {
+/// Renders a running timer like [`running`], which is flagged with `late_label` once it exceeds `minutes`.
+pub fn running_within(since: Option<&prost_types::Timestamp>, minutes: u32, late_label: &str) -> Markup {
     let Some(since) = millis(since) else { return html! {} };
     let seconds = (now_ms() - since).max(0) / 1_000;
     let norm = i64::from(minutes) * 60;
-    let shown = format!("{}:{:02}", seconds / 60, seconds % 60);
+    let text = format!("{}:{:02}", seconds / 60, seconds % 60);
     html! {
-        time.late[seconds > norm] data-running=(seconds) data-norm=[(!words.is_empty()).then_some(norm)]
-            data-late=[(!words.is_empty()).then_some(words)] { (shown) }
+        time.late[seconds > norm] data-running=(seconds) data-norm=[(!late_label.is_empty()).then_some(norm)]
+            data-late=[(!late_label.is_empty()).then_some(late_label)] { (text) }
     }
 }
 
@@ -120,9 +120,9 @@ mod tests {
         assert_eq!((day("2026-12-22"), day("")), ("22.12.2026".to_owned(), String::new()));
         let date = jiff::civil::date(2026, 12, 22);
         for text in ["22.12.2026", " 22/12/2026", "22\u{a0}12\u{a0}2026", "2026-12-22", "22122026"] {
-            assert_eq!(typed(text), Some(date), "{text:?}");
+            assert_eq!(parse_date(text), Some(date), "{text:?}");
         }
-        assert_eq!((typed(""), typed("22.12.26"), typed("31.02.2026")), (None, None, None));
+        assert_eq!((parse_date(""), parse_date("22.12.26"), parse_date("31.02.2026")), (None, None, None));
         assert_eq!(long_day(date, Language::Russian), "вторник, 22 декабря");
         assert_eq!(long_day(date, Language::English), "Tuesday, 22 December");
     }

@@ -29,8 +29,8 @@ use tokio::{sync::Semaphore, task::LocalSet};
 /// The maximum number of simulated offices. One identity acts as all officers, and a person may work in at
 /// most 64 offices.
 const OFFICES_MAX: u32 = 60;
-const WINDOWS_OF_OFFICE: u32 = 20;
-const DOCUMENTS_OF_CASE: usize = 3;
+const WINDOWS_PER_OFFICE: u32 = 20;
+const DOCUMENTS_PER_CASE: usize = 3;
 /// The run passes only if no visit started more than this long after its scheduled time.
 const LATE_MAX: Duration = Duration::from_secs(5);
 
@@ -61,13 +61,13 @@ struct Report {
     calls_per_s: f64,
     /// The longest that a visitor had to wait for a free window.
     late_ms: f64,
-    calls: BTreeMap<&'static str, Figures>,
+    calls: BTreeMap<&'static str, CallStats>,
     /// The number of visits that failed, by reason code.
     failed: BTreeMap<String, u32>,
 }
 
 #[derive(Serialize)]
-struct Figures {
+struct CallStats {
     count: u64,
     p50_ms: f64,
     p99_ms: f64,
@@ -76,7 +76,7 @@ struct Figures {
 struct Office {
     code: String,
     free: RefCell<Vec<String>>,
-    places: Semaphore,
+    window_permits: Semaphore,
 }
 
 struct Day {
@@ -98,7 +98,7 @@ pub async fn run(admin: &Client, officer: &Client, args: &DayArgs, format: Forma
     if services.is_empty() {
         return Err(Failure::Usage("the catalogue has no service for citizens: load it first".to_owned()));
     }
-    let offices = furnish(admin, officer, args.windows).await?;
+    let offices = create_offices(admin, officer, args.windows).await?;
     eprintln!(
         "{} visitors come to {} offices within {}",
         args.visitors,
@@ -127,8 +127,8 @@ pub async fn run(admin: &Client, officer: &Client, args: &DayArgs, format: Forma
 }
 
 /// Creates the trial offices and their windows in the directory, and assigns the officer to them.
-async fn furnish(admin: &Client, officer: &Client, windows: u32) -> Result<Vec<Office>, Failure> {
-    let count = windows.div_ceil(WINDOWS_OF_OFFICE).min(OFFICES_MAX);
+async fn create_offices(admin: &Client, officer: &Client, windows: u32) -> Result<Vec<Office>, Failure> {
+    let count = windows.div_ceil(WINDOWS_PER_OFFICE).min(OFFICES_MAX);
     eprintln!("making {count} offices with {windows} windows");
     // Use new office codes, because the offices of an earlier run have used up today's tickets.
     let (mut offices, run) = (Vec::new(), okno_client::new_code(4).to_lowercase());
@@ -145,7 +145,11 @@ async fn furnish(admin: &Client, officer: &Client, windows: u32) -> Result<Vec<O
             admin.call(v1::PutWindowRequest { meta: None, window: Some(window) })
         });
         futures::stream::iter(put).buffered(16).try_for_each(|_| async { Ok(()) }).await?;
-        offices.push(Office { code, places: Semaphore::new(numbers.len()), free: RefCell::new(numbers) });
+        offices.push(Office {
+            code,
+            window_permits: Semaphore::new(numbers.len()),
+            free: RefCell::new(numbers),
+        });
     }
     let me = officer.call(v1::GetSessionRequest {}).await?.response;
     let mut own = me.offices;
@@ -172,7 +176,7 @@ impl Day {
         let round = n as usize / self.offices.len();
         let office = &self.offices[(n as usize + round) % self.offices.len()];
         let service = &self.services[round % self.services.len()];
-        let Ok(_place) = office.places.acquire().await else { return };
+        let Ok(_place) = office.window_permits.acquire().await else { return };
         self.late.replace_with(|late| (*late).max(due.elapsed()));
         let window = office.free.borrow_mut().pop().expect("a place is a free window");
         if let Err(error) = self.serve(n, (&office.code, &window), service, with_case).await {
@@ -227,7 +231,7 @@ impl Day {
 
     async fn case(&self, open: v1::OpenCaseRequest) -> Result<(), CallError> {
         let case_id = self.call(open).await?.case_id;
-        for _ in 0..DOCUMENTS_OF_CASE {
+        for _ in 0..DOCUMENTS_PER_CASE {
             self.call(v1::AddDocumentRequest { case_id: case_id.clone(), ..document() }).await?;
         }
         for step in [
@@ -246,13 +250,13 @@ impl Day {
     }
 
     fn report(&self, took: Duration) -> Report {
-        let figures = |own: &Histogram<u64>| Figures {
+        let stats = |own: &Histogram<u64>| CallStats {
             count: own.len(),
             p50_ms: milliseconds(own.value_at_quantile(0.5)),
             p99_ms: milliseconds(own.value_at_quantile(0.99)),
         };
         let calls: BTreeMap<_, _> =
-            self.latencies.borrow().iter().map(|(name, own)| (*name, figures(own))).collect();
+            self.latencies.borrow().iter().map(|(name, own)| (*name, stats(own))).collect();
         let (failed, late) = (self.failed.take(), self.late.take());
         Report {
             held: failed.is_empty() && late <= LATE_MAX,
@@ -270,7 +274,7 @@ impl Day {
 
 fn table(report: &Report) -> String {
     let mut lines = vec![format!("{:<14} {:>9} {:>9} {:>9}", "CALL", "COUNT", "P50 MS", "P99 MS")];
-    for (name, Figures { count, p50_ms, p99_ms }) in &report.calls {
+    for (name, CallStats { count, p50_ms, p99_ms }) in &report.calls {
         lines.push(format!("{name:<14} {count:>9} {p50_ms:>9.1} {p99_ms:>9.1}"));
     }
     lines.extend(report.failed.iter().map(|(reason, count)| format!("{count} visits failed: {reason}")));

@@ -22,7 +22,7 @@ static VALUE: [u8; 1_024] = [b'v'; 1_024];
 
 /// Encodes etcd's `PutRequest` or, with an empty value, its `RangeRequest`, which is linearizable by default.
 #[derive(Clone, prost::Message)]
-struct Pair {
+struct KeyValue {
     #[prost(bytes = "bytes", tag = "1")]
     key: Bytes,
     #[prost(bytes = "bytes", tag = "2")]
@@ -68,28 +68,28 @@ impl Member {
 
 /// Connects to the etcd members at `addresses`. Returns them with the index of their leader.
 pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Server>, usize), Failure> {
-    let wrong = |error: &dyn std::fmt::Display| Failure::Usage(format!("--etcd: {error}"));
+    let usage_error = |error: &dyn std::fmt::Display| Failure::Usage(format!("--etcd: {error}"));
     let ours = files.load()?;
     let mut roots = RootCertStore::empty();
-    let authorities = CertificateDer::pem_file_iter(&files.ca).map_err(|error| wrong(&error))?;
+    let authorities = CertificateDer::pem_file_iter(&files.ca).map_err(|error| usage_error(&error))?;
     roots.add_parsable_certificates(authorities.flatten());
     // Allow TLS 1.2: Okno nodes use only TLS 1.3, but Debian's etcd supports at most 1.2.
     let mut config = ClientConfig::builder_with_provider(ours.crypto_provider().clone())
         .with_safe_default_protocol_versions()
-        .map_err(|error| wrong(&error))?
+        .map_err(|error| usage_error(&error))?
         .with_root_certificates(roots)
         .with_client_cert_resolver(ours.client_auth_cert_resolver);
     config.alpn_protocols = ours.alpn_protocols;
     let tls = TlsConnector::from(Arc::new(config));
     let (mut members, mut leader) = (Vec::new(), None);
-    for (place, address) in addresses.iter().enumerate() {
+    for (index, address) in addresses.iter().enumerate() {
         let member = Server::Etcd(Member { address: address.clone(), tls: tls.clone() });
-        let link = Link::new(member.clone()).map_err(|error| wrong(&error))?;
+        let link = Link::new(member.clone()).map_err(|error| usage_error(&error))?;
         link.connect().await.map_err(|error| Failure::Broken(format!("{address}: {error}")))?;
         let status = link.send("/etcdserverpb.Maintenance/Status", Effect::Reads, (), OPERATION_TIMEOUT);
         let leads = |status: StatusResponse| status.header.is_some_and(|own| own.member_id == status.leader);
         if status.await.is_ok_and(leads) {
-            leader = Some(place);
+            leader = Some(index);
         }
         members.push(member);
     }
@@ -98,13 +98,13 @@ pub async fn members(addresses: &[String], files: &TlsFiles) -> Result<(Vec<Serv
 }
 
 pub async fn put(link: &Link, key: &str) -> Result<(), Class> {
-    let pair = Pair { key: key.to_owned().into(), value: Bytes::from_static(&VALUE) };
+    let pair = KeyValue { key: key.to_owned().into(), value: Bytes::from_static(&VALUE) };
     link.send("/etcdserverpb.KV/Put", Effect::Mutates, pair, OPERATION_TIMEOUT).await
 }
 
 /// Reads a key. A missing key counts as a refusal.
 pub async fn get(link: &Link, key: &str) -> Result<(), Class> {
-    let range = Pair { key: key.to_owned().into(), value: Bytes::new() };
+    let range = KeyValue { key: key.to_owned().into(), value: Bytes::new() };
     let found: RangeResponse =
         link.send("/etcdserverpb.KV/Range", Effect::Reads, range, OPERATION_TIMEOUT).await?;
     if found.count == 1 { Ok(()) } else { Err(Class::Refused) }

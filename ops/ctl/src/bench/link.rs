@@ -120,14 +120,14 @@ impl Link {
         match tokio::time::timeout(timeout, call).await {
             Ok(Ok(response)) => Ok(response.into_inner()),
             Ok(Err(status)) => {
-                let reading = classify(&status, effect);
+                let classified = classify(&status, effect);
                 tracing::debug!(
                     method = path,
-                    reason = reading.problem.reason,
-                    text = reading.problem.message,
+                    reason = classified.problem.reason,
+                    text = classified.problem.message,
                     "failed"
                 );
-                Err(reading.class)
+                Err(classified.class)
             }
             Err(_) => Err(Class::Unknown),
         }

@@ -61,7 +61,7 @@ const LATENCY_MAX_US: u64 = 60_000_000;
 #[command(args_conflicts_with_subcommands = true)]
 pub struct BenchArgs {
     #[command(subcommand)]
-    pub other: Option<Other>,
+    pub other: Option<Workload>,
     /// Numbers of concurrent clients; each number gets its own run
     #[arg(long, value_delimiter = ',', default_value = "1,16,64,256", value_parser = clap::value_parser!(u32).range(1..=4096))]
     pub clients: Vec<u32>,
@@ -99,7 +99,7 @@ pub struct BenchArgs {
 
 /// Workloads other than the closed-loop benchmark.
 #[derive(Debug, Clone, Subcommand)]
-pub enum Other {
+pub enum Workload {
     /// Simulate a region's working day at high speed, to size hosts; its fictional offices and cases are
     /// never removed, so use a trial cluster
     Day(day::DayArgs),
@@ -125,7 +125,7 @@ impl Op {
 /// Runs every requested combination of operation and client count, and prints the report.
 pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Result<(), Failure> {
     let client = connection.client(Some("operator"))?;
-    if let Some(Other::Day(day)) = &args.other {
+    if let Some(Workload::Day(day)) = &args.other {
         return day::run(&connection.client(None)?, &client, day, format).await;
     }
     let settings = client.settings();
@@ -142,12 +142,12 @@ pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Re
     if args.leader_only && leader.is_none() {
         return Err(Failure::Usage("--leader-only: no endpoint is known to lead".to_owned()));
     }
-    let mut bench = Bench { client: &client, args: &args, place, stock: Vec::new() };
+    let mut bench = Bench { client: &client, args: &args, place, shared_cases: Vec::new() };
     if let Some(cases) = args.cases {
         eprintln!("opening {cases} cases");
-        bench.stock = bench.open_cases(cases as usize, false).await?;
+        bench.shared_cases = bench.open_cases(cases as usize, false).await?;
         // Sort by the random end of the id, so that consecutively requested cases are far apart on disk.
-        bench.stock.sort_by(|a, b| a.bytes().rev().cmp(b.bytes().rev()));
+        bench.shared_cases.sort_by(|a, b| a.bytes().rev().cmp(b.bytes().rev()));
     }
     let mut runs = Vec::new();
     for op in &args.op {
@@ -168,12 +168,12 @@ pub async fn run(connection: &Connection, args: BenchArgs, format: Format) -> Re
 }
 
 /// The office and service for which the benchmark opens cases.
-struct Place {
+struct CaseScope {
     office: String,
     service: String,
 }
 
-async fn place(client: &Client, args: &BenchArgs) -> Result<Place, Failure> {
+async fn place(client: &Client, args: &BenchArgs) -> Result<CaseScope, Failure> {
     let office = match &args.office {
         Some(office) => office.clone(),
         None => {
@@ -196,7 +196,7 @@ async fn place(client: &Client, args: &BenchArgs) -> Result<Place, Failure> {
                 .code
         }
     };
-    Ok(Place { office, service })
+    Ok(CaseScope { office, service })
 }
 
 fn is_for_citizens(service: &Service) -> bool {
@@ -208,13 +208,13 @@ struct Bench<'a> {
     client: &'a Client,
     args: &'a BenchArgs,
     /// The office and service for new cases, or `None` when benchmarking etcd.
-    place: Option<Place>,
+    place: Option<CaseScope>,
     /// The cases shared by all runs (`--cases`). If empty, each run opens its own.
-    stock: Vec<String>,
+    shared_cases: Vec<String>,
 }
 
 /// The combined measurements of all clients in one run.
-struct Tally {
+struct Measurements {
     latencies: Histogram<u64>,
     errors: Errors,
     /// The start of the measurement window. Only operations that start and end between `from` and `until`
@@ -223,7 +223,7 @@ struct Tally {
     until: Instant,
 }
 
-impl Tally {
+impl Measurements {
     fn done(&mut self, began: Instant, ended: Instant) {
         if began >= self.from && ended <= self.until {
             let micros = u64::try_from((ended - began).as_micros()).unwrap_or(u64::MAX);
@@ -255,23 +255,24 @@ impl Bench<'_> {
         let own = count * CASES_PER_CLIENT;
         let cases = match &self.place {
             // Read in reverse order, because the preceding writes left the first cases in memory.
-            Some(_) if self.stock.len() >= own && op == Op::Read => {
-                self.stock.iter().rev().cloned().collect()
+            Some(_) if self.shared_cases.len() >= own && op == Op::Read => {
+                self.shared_cases.iter().rev().cloned().collect()
             }
-            Some(_) if self.stock.len() >= own => self.stock.clone(),
+            Some(_) if self.shared_cases.len() >= own => self.shared_cases.clone(),
             Some(_) => self.open_cases(own, op == Op::Read).await?,
-            None => keys(&links[0], own).await?,
+            None => create_etcd_keys(&links[0], own).await?,
         };
         let from = Instant::now() + Duration::from_secs(self.args.warm_up.into());
         let until = from + Duration::from_secs(self.args.seconds.into());
         let latencies = Histogram::new_with_bounds(1, LATENCY_MAX_US, 3)
             .map_err(|error| Failure::Broken(format!("histogram: {error}")))?;
-        let tally = Rc::new(RefCell::new(Tally { latencies, errors: Errors::default(), from, until }));
+        let measurements =
+            Rc::new(RefCell::new(Measurements { latencies, errors: Errors::default(), from, until }));
         let local = LocalSet::new();
         for (n, own) in cases.chunks_exact(cases.len() / count).take(count).enumerate() {
             let worker = Worker {
                 link: Rc::clone(&links[n % links.len()]),
-                tally: Rc::clone(&tally),
+                measurements: Rc::clone(&measurements),
                 cases: own.iter().map(|id| Target { case_id: id.clone(), documents: 0 }).collect(),
                 document: document(),
                 open: self.open_request(n),
@@ -279,17 +280,17 @@ impl Bench<'_> {
             local.spawn_local(worker.run(op, until));
         }
         local.await;
-        let tally = tally.borrow();
-        let percentile = |p: f64| milliseconds(tally.latencies.value_at_quantile(p));
+        let measurements = measurements.borrow();
+        let percentile = |p: f64| milliseconds(measurements.latencies.value_at_quantile(p));
         Ok(Run {
             op: op.name().to_owned(),
             clients,
             seconds: self.args.seconds,
-            ops_per_s: rounded(tally.latencies.len() as f64 / f64::from(self.args.seconds), 1),
+            ops_per_s: rounded(measurements.latencies.len() as f64 / f64::from(self.args.seconds), 1),
             p50_ms: percentile(0.5),
             p99_ms: percentile(0.99),
             p999_ms: percentile(0.999),
-            errors: tally.errors,
+            errors: measurements.errors,
         })
     }
 
@@ -321,7 +322,7 @@ impl Bench<'_> {
 }
 
 /// Creates the etcd equivalent of cases: `count` keys as long as a case id, each with a value.
-async fn keys(link: &Link, count: usize) -> Result<Vec<String>, Failure> {
+async fn create_etcd_keys(link: &Link, count: usize) -> Result<Vec<String>, Failure> {
     futures::stream::iter((0..count).map(|_| async move {
         let key = okno_client::new_request_id().to_string();
         let put = etcd::put(link, &key).await;
@@ -362,7 +363,7 @@ struct Target {
 /// One client of the closed loop.
 struct Worker {
     link: Rc<Link>,
-    tally: Rc<RefCell<Tally>>,
+    measurements: Rc<RefCell<Measurements>>,
     cases: Vec<Target>,
     document: AddDocumentRequest,
     /// The request that opens a replacement case, or `None` if the targets are etcd keys.
@@ -371,31 +372,31 @@ struct Worker {
 
 impl Worker {
     async fn run(mut self, op: Op, until: Instant) {
-        let mut turn = 0;
+        let mut index = 0;
         while Instant::now() < until {
-            turn = (turn + 1) % self.cases.len();
+            index = (index + 1) % self.cases.len();
             let began = Instant::now();
             let result = match op {
-                Op::Write if self.open.is_none() => etcd::put(&self.link, &self.cases[turn].case_id).await,
-                Op::Read if self.open.is_none() => etcd::get(&self.link, &self.cases[turn].case_id).await,
-                Op::Write => self.write(turn).await,
-                Op::Read => self.read(turn).await,
+                Op::Write if self.open.is_none() => etcd::put(&self.link, &self.cases[index].case_id).await,
+                Op::Read if self.open.is_none() => etcd::get(&self.link, &self.cases[index].case_id).await,
+                Op::Write => self.write(index).await,
+                Op::Read => self.read(index).await,
             };
             match result {
-                Ok(()) => self.tally.borrow_mut().done(began, Instant::now()),
+                Ok(()) => self.measurements.borrow_mut().done(began, Instant::now()),
                 Err(class) => {
-                    self.tally.borrow_mut().failed(began, class);
+                    self.measurements.borrow_mut().failed(began, class);
                     tokio::time::sleep(PAUSE_AFTER_ERROR).await;
                 }
             }
-            if self.cases[turn].documents >= DOCUMENTS_PER_CASE {
-                self.replace(turn).await;
+            if self.cases[index].documents >= DOCUMENTS_PER_CASE {
+                self.replace(index).await;
             }
         }
     }
 
-    async fn write(&mut self, turn: usize) -> Result<(), Class> {
-        let target = &mut self.cases[turn];
+    async fn write(&mut self, index: usize) -> Result<(), Class> {
+        let target = &mut self.cases[index];
         let mut request = self.document.clone();
         request.meta = meta();
         request.case_id.clone_from(&target.case_id);
@@ -404,18 +405,18 @@ impl Worker {
         Ok(())
     }
 
-    async fn read(&self, turn: usize) -> Result<(), Class> {
+    async fn read(&self, index: usize) -> Result<(), Class> {
         let request =
-            GetCaseRequest { read: Some(ReadOptions::default()), case_id: self.cases[turn].case_id.clone() };
+            GetCaseRequest { read: Some(ReadOptions::default()), case_id: self.cases[index].case_id.clone() };
         self.link.call(request, OPERATION_TIMEOUT).await.map(drop)
     }
 
     /// Replaces a full case with a new one. On failure, it is retried the next time the case comes up.
-    async fn replace(&mut self, turn: usize) {
+    async fn replace(&mut self, index: usize) {
         let Some(mut request) = self.open.clone() else { return };
         request.meta = meta();
         if let Ok(response) = self.link.call(request, OPERATION_TIMEOUT).await {
-            self.cases[turn] = Target { case_id: response.case_id, documents: 0 };
+            self.cases[index] = Target { case_id: response.case_id, documents: 0 };
         }
     }
 }

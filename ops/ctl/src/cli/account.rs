@@ -70,13 +70,13 @@ async fn put(session: &Session, kind: AccountKind, id: &str) -> Result<(), Failu
         password: password.clone(),
     };
     let response = session.call(request).await?;
-    let shown = format!("{}-{}-{}", &password[..4], &password[4..8], &password[8..]);
+    let grouped_code = format!("{}-{}-{}", &password[..4], &password[4..8], &password[8..]);
     output::print(session.format, &response, |_| match kind {
         AccountKind::Operator | AccountKind::Unspecified => {
             format!("{id} signs in with the password {password} and chooses another one")
         }
         _ => format!(
-            "open /device in the browser of {id} and type the code {shown}; it works once, until tomorrow"
+            "open /device in the browser of {id} and type the code {grouped_code}; it works once, until tomorrow"
         ),
     });
     Ok(())
@@ -86,7 +86,7 @@ pub async fn run(session: &Session, command: AccountCommand) -> Result<(), Failu
     match command {
         AccountCommand::Add(args) => {
             if args.name.is_some() || args.role.is_some() || args.offices.is_some() {
-                directory::put_person(&session.before(), &args, SeenArgs::default()).await?;
+                directory::put_person(&session.preliminary(), &args, SeenArgs::default()).await?;
             }
             put(session, AccountKind::Operator, &args.id).await
         }

@@ -5,7 +5,7 @@
 
 use super::{
     Failure, Session, fan_out,
-    output::{self, Format, moment, plain, table},
+    output::{self, Format, enum_name, table, timestamp},
 };
 use clap::Subcommand;
 use okno_client::v1::{Alarm, ListAlarmsRequest, ListAlarmsResponse};
@@ -28,8 +28,8 @@ pub async fn run(session: &Session, command: AlarmCommand) -> Result<(), Failure
             [
                 alarm.node_id.to_string(),
                 alarm.kind.clone(),
-                plain(alarm.severity().as_str_name(), "SEVERITY_"),
-                moment(alarm.since.as_ref()),
+                enum_name(alarm.severity().as_str_name(), "SEVERITY_"),
+                timestamp(alarm.since.as_ref()),
                 alarm.reason.clone(),
                 alarm.runbook.clone(),
             ]
@@ -52,8 +52,8 @@ pub async fn run(session: &Session, command: AlarmCommand) -> Result<(), Failure
 pub async fn gather(session: &Session) -> Result<ListAlarmsResponse, Failure> {
     let mut answers = Vec::new();
     let mut first_error = None;
-    for said in fan_out::ask(session, ListAlarmsRequest {}).await {
-        match said.answer {
+    for reply in fan_out::call_all(session, ListAlarmsRequest {}).await {
+        match reply.answer {
             Ok(answer) => answers.push(answer),
             Err(error) => first_error = first_error.or(Some(error)),
         }
@@ -67,16 +67,16 @@ pub async fn gather(session: &Session) -> Result<ListAlarmsResponse, Failure> {
 /// Merges the alarm lists of several nodes. A node's own report of its alarms overrides what its peers report
 /// about it.
 fn merge(answers: &[ListAlarmsResponse]) -> ListAlarmsResponse {
-    let spoke: BTreeSet<u64> = answers.iter().map(|answer| answer.served_by).collect();
-    let served_by = spoke.first().copied().unwrap_or_default();
-    let mut heard: BTreeSet<u64> = spoke.clone();
+    let responded: BTreeSet<u64> = answers.iter().map(|answer| answer.served_by).collect();
+    let served_by = responded.first().copied().unwrap_or_default();
+    let mut heard: BTreeSet<u64> = responded.clone();
     let mut unheard: BTreeSet<u64> = BTreeSet::new();
     let mut alarms: BTreeMap<(u64, String), Alarm> = BTreeMap::new();
     for answer in answers {
         unheard.extend(&answer.unheard);
         for alarm in &answer.alarms {
             let own = alarm.node_id == answer.served_by;
-            if own || !spoke.contains(&alarm.node_id) {
+            if own || !responded.contains(&alarm.node_id) {
                 // A peer that no longer hears the node may be reporting stale alarms, so they do not count as
                 // hearing from it.
                 if !answer.unheard.contains(&alarm.node_id) {

@@ -3,7 +3,7 @@
 
 use super::{
     Failure, Session,
-    output::{self, moment},
+    output::{self, timestamp},
 };
 use clap::Args;
 use futures::{StreamExt, stream};
@@ -39,21 +39,21 @@ pub async fn run(session: &Session, args: AttendArgs) -> Result<(), Failure> {
     let up = stream::iter([hello]).chain(waiting);
     let mut down = session.client.attach(session.endpoint(), up).await?;
     // The default heartbeat interval, used until the first lease specifies one.
-    let mut every = Duration::from_secs(1);
-    let mut next = Instant::now() + every;
+    let mut interval = Duration::from_secs(1);
+    let mut next = Instant::now() + interval;
     let mut sequence = 0;
     loop {
         match tokio::time::timeout_at(next, down.message()).await {
-            Ok(said) => {
-                let Some(said) = said.map_err(|status| read_error(&status))? else { return Ok(()) };
-                if let Some(Down::Lease(lease)) = &said.message {
-                    every = Duration::from_millis(lease.heartbeat_interval_ms.max(100).into());
+            Ok(response) => {
+                let Some(response) = response.map_err(|status| read_error(&status))? else { return Ok(()) };
+                if let Some(Down::Lease(lease)) = &response.message {
+                    interval = Duration::from_millis(lease.heartbeat_interval_ms.max(100).into());
                 }
-                output::print_line(session.format, &said, line);
+                output::print_line(session.format, &response, line);
             }
             Err(_) => {
                 sequence += 1;
-                next = Instant::now() + every;
+                next = Instant::now() + interval;
                 let beat = AttachRequest { message: Some(Up::Heartbeat(Heartbeat { sequence })) };
                 if beats.send(beat).await.is_err() {
                     return Ok(());
@@ -64,12 +64,12 @@ pub async fn run(session: &Session, args: AttendArgs) -> Result<(), Failure> {
 }
 
 /// Formats the first lease and every notice for display. Renewals appear only in JSON output.
-fn line(said: &AttachResponse) -> Option<String> {
-    match said.message.as_ref()? {
+fn line(response: &AttachResponse) -> Option<String> {
+    match response.message.as_ref()? {
         Down::Lease(lease) if lease.sequence == 0 => {
             Some(format!("attended, by node {}; end with Ctrl-C", lease.served_by))
         }
         Down::Lease(_) => None,
-        Down::Notice(notice) => Some(format!("{} {}", moment(notice.time.as_ref()), notice.text_en)),
+        Down::Notice(notice) => Some(format!("{} {}", timestamp(notice.time.as_ref()), notice.text_en)),
     }
 }

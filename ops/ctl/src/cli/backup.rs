@@ -3,7 +3,7 @@
 
 use super::{
     Failure, Session,
-    output::{self, Format, facts, moment, table},
+    output::{self, Format, key_values, table, timestamp},
     progress::Bar,
 };
 use clap::{Args, Subcommand};
@@ -13,8 +13,8 @@ use okno_ops::backup::{
     crypt::Identities,
     files::{follow, maintenance},
     manifest,
-    objects::Stored,
-    retention::{self, Policy, State, prune},
+    objects::StoredForms,
+    retention::{self, BackupState, Policy, prune},
     scrub::{Damage, scrub},
     target::{Folder, Target, Work},
     verify::verify,
@@ -48,14 +48,14 @@ pub enum BackupCommand {
     Verify(VerifyArgs),
     /// Reread every stored byte of a target (no key needed) and record any damage on the target, where the
     /// nodes pick it up
-    Scrub(Place),
+    Scrub(TargetArgs),
     /// Delete backups outside the retention policy, and files and archived log that are no longer needed
     Prune(PruneArgs),
 }
 
 /// Selects a backup target and one cluster's backups on it.
 #[derive(Debug, Clone, Args)]
-pub struct Place {
+pub struct TargetArgs {
     /// Directory of the target
     #[arg(long, value_name = "DIR")]
     pub target: PathBuf,
@@ -64,7 +64,7 @@ pub struct Place {
     pub of: Option<Uuid>,
 }
 
-impl Place {
+impl TargetArgs {
     fn folder(&self) -> Result<Folder, Failure> {
         Ok(Target::open(&self.target)?.choose(self.of)?)
     }
@@ -73,7 +73,7 @@ impl Place {
 #[derive(Debug, Args)]
 pub struct VerifyArgs {
     #[command(flatten)]
-    place: Place,
+    place: TargetArgs,
     /// Id of the backup; defaults to the newest
     id: Option<String>,
     /// File with the secret key of an encrypted backup (as age-keygen writes it)
@@ -87,7 +87,7 @@ pub struct VerifyArgs {
 #[derive(Debug, Args)]
 pub struct PruneArgs {
     #[command(flatten)]
-    place: Place,
+    place: TargetArgs,
     /// Number of most recent backups to keep
     #[arg(long, default_value_t = Policy::default().last)]
     keep_last: usize,
@@ -122,7 +122,7 @@ pub fn offline(command: &BackupCommand, format: Format) -> Option<Result<(), Fai
     match command {
         BackupCommand::Init { target } => Some(init(target, format)),
         BackupCommand::List { target: Some(target), of } => {
-            Some(list_target(&Place { target: target.clone(), of: *of }, format))
+            Some(list_target(&TargetArgs { target: target.clone(), of: *of }, format))
         }
         BackupCommand::Verify(args) => Some(verify_one(args, format)),
         BackupCommand::Scrub(place) => Some(scrub_target(place, format)),
@@ -164,7 +164,7 @@ async fn now(session: &Session) -> Result<(), Failure> {
             Some(Update::Progress(progress)) => bar.show(&progress.phase, progress.done, progress.total),
             Some(Update::Backup(backup)) => {
                 bar.end();
-                output::print(session.format, &response, |_| shown(backup));
+                output::print(session.format, &response, |_| details(backup));
                 return Ok(());
             }
             None => {}
@@ -181,13 +181,13 @@ async fn follower(session: &Session) -> Option<usize> {
         .find_map(|node| session.client.endpoint_of(node))
 }
 
-fn shown(backup: &Backup) -> String {
-    facts([
+fn details(backup: &Backup) -> String {
+    key_values([
         ("backup", backup.id.clone()),
         ("made by", format!("node {}", backup.node_id)),
         ("cluster", format!("{}, generation {}", backup.cluster, backup.generation)),
         ("up to entry", format!("{} (term {})", backup.index, backup.term)),
-        ("up to", moment(backup.cluster_time.as_ref())),
+        ("up to", timestamp(backup.cluster_time.as_ref())),
         ("digest", backup.digest.clone()),
         ("bytes", format!("{}, {} of them new", backup.bytes, backup.new_bytes)),
         ("encrypted", if backup.encrypted { "yes" } else { "NO" }.to_owned()),
@@ -204,7 +204,7 @@ fn backups(backups: &[Backup]) -> String {
         };
         [
             b.id.clone(),
-            moment(b.created.as_ref()),
+            timestamp(b.created.as_ref()),
             b.index.to_string(),
             b.bytes.to_string(),
             b.new_bytes.to_string(),
@@ -224,12 +224,12 @@ fn init(target: &std::path::Path, format: Format) -> Result<(), Failure> {
     Ok(())
 }
 
-fn list_target(place: &Place, format: Format) -> Result<(), Failure> {
+fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
     let folder = place.folder()?;
     let mut rows = Vec::new();
     let mut values = Vec::new();
     let listed = manifest::list(&folder)?;
-    let stored = Stored::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
+    let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
     let damage = Damage::on(&folder);
     let newest = listed.last().map(|(id, _)| id.clone());
     for (id, manifest) in listed {
@@ -254,15 +254,15 @@ fn list_target(place: &Place, format: Format) -> Result<(), Failure> {
                         _ => files_to.to_string(),
                     },
                     m.bytes().to_string(),
-                    if m.sealed() { "yes" } else { "no" }.to_owned(),
+                    if m.encrypted() { "yes" } else { "no" }.to_owned(),
                     state.name().to_owned(),
                 ]);
-                let complete = state == State::Complete;
-                let shown = json!({
+                let complete = state == BackupState::Complete;
+                let details = json!({
                     "manifest": m, "complete": complete, "state": state.name(), "archived_to": archived, "files_to": files_to,
                     "files_lacking": lacking,
                 });
-                values.push(shown);
+                values.push(details);
             }
             Err(error) => {
                 values.push(json!({"id": id, "problem": error.to_string()}));
@@ -326,7 +326,7 @@ fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
     }
 }
 
-fn scrub_target(place: &Place, format: Format) -> Result<(), Failure> {
+fn scrub_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
     let folder = place.folder()?;
     let bar = Bar::new(format);
     let found = scrub(&folder, 0, &bar);
@@ -341,7 +341,7 @@ fn scrub_target(place: &Place, format: Format) -> Result<(), Failure> {
             ));
         }
     }
-    match found.trouble() {
+    match found.alarm_text() {
         Some(trouble) => Err(Failure::Broken(trouble)),
         None => Ok(()),
     }
@@ -349,7 +349,7 @@ fn scrub_target(place: &Place, format: Format) -> Result<(), Failure> {
 
 fn prune_target(args: &PruneArgs, format: Format) -> Result<(), Failure> {
     let folder = args.place.folder()?;
-    let held = folder.take_on(Work::Backup, &format!("oknoctl, process {}", std::process::id()))?;
+    let held = folder.lock_exclusive(Work::Backup, &format!("oknoctl, process {}", std::process::id()))?;
     let policy = Policy {
         last: args.keep_last,
         daily: args.keep_daily,

@@ -2,7 +2,7 @@
 
 use super::{
     Failure,
-    output::{self, Format, facts},
+    output::{self, Format, key_values},
 };
 use bytes::Bytes;
 use prost::{Message, Name};
@@ -34,19 +34,19 @@ pub fn show<M: Message + Name>(
         .open(&path)
         .and_then(|mut file| file.write_all(&bytes).and_then(|()| file.sync_all()));
     written.map_err(|error| Failure::Usage(format!("{}: {error}", path.display())))?;
-    let told = format!("{}: {} bytes, SHA-256 {}", path.display(), bytes.len(), hex::encode(sha256));
+    let summary = format!("{}: {} bytes, SHA-256 {}", path.display(), bytes.len(), hex::encode(sha256));
     *body(&mut response) = Bytes::new();
-    output::print(format, &response, |_| told);
+    output::print(format, &response, |_| summary);
     Ok(())
 }
 
 /// Formats a body for the terminal. Omits the content if it is not UTF-8 or has control characters, which
 /// could manipulate the terminal.
 fn text(body: &[u8], sha256: &[u8]) -> String {
-    let head = facts([("bytes", body.len().to_string()), ("SHA-256", hex::encode(sha256))]);
-    let steers = |letter: char| letter.is_control() && !matches!(letter, '\n' | '\r' | '\t');
+    let head = key_values([("bytes", body.len().to_string()), ("SHA-256", hex::encode(sha256))]);
+    let is_unsafe = |letter: char| letter.is_control() && !matches!(letter, '\n' | '\r' | '\t');
     match std::str::from_utf8(body) {
-        Ok(text) if !text.contains(steers) => format!("{head}\n\n{text}"),
+        Ok(text) if !text.contains(is_unsafe) => format!("{head}\n\n{text}"),
         _ => format!("{head}\n\nThis is no plain text: save it with --out FILE."),
     }
 }

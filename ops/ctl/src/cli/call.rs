@@ -52,10 +52,10 @@ pub async fn run(session: &Session, args: CallArgs) -> Result<(), Failure> {
     let method = method.trim_start_matches('/').trim_start_matches("okno.v1.");
     match method {
         "WorkstationService/Attach" => {
-            talk(session.client.attach(session.endpoint(), typed_in()).await?).await
+            print_stream(session.client.attach(session.endpoint(), stdin_messages()).await?).await
         }
         "Connectors/AttachConnector" => {
-            talk(session.client.attach_connector(session.endpoint(), typed_in()).await?).await
+            print_stream(session.client.attach_connector(session.endpoint(), stdin_messages()).await?).await
         }
         _ => {
             let unary = Unary { session: &session, text: &text };
@@ -101,7 +101,8 @@ impl<'a> WithCall for Unary<'a> {
 }
 
 /// Streams messages from standard input, one JSON object per line. An invalid line ends the stream.
-fn typed_in<M: Message + Name + Default + 'static>() -> impl futures::Stream<Item = M> + Send + 'static {
+fn stdin_messages<M: Message + Name + Default + 'static>() -> impl futures::Stream<Item = M> + Send + 'static
+{
     let (messages, waiting) = mpsc::channel(WAITING_MAX);
     std::thread::spawn(move || {
         for line in
@@ -124,7 +125,7 @@ fn typed_in<M: Message + Name + Default + 'static>() -> impl futures::Stream<Ite
 
 /// Prints each response as JSON until the stream ends, which happens when the node closes it or standard
 /// input ends.
-async fn talk<M: Message + Name + Default>(mut down: Streaming<M>) -> Result<(), Failure> {
+async fn print_stream<M: Message + Name + Default>(mut down: Streaming<M>) -> Result<(), Failure> {
     while let Some(message) = down.message().await.map_err(|status| read_error(&status))? {
         output::line(&output::to_json(&message).to_string());
     }

@@ -3,8 +3,8 @@
 
 use super::{
     Failure, Session,
-    cases::due,
-    output::{self, moment, plain, table},
+    cases::format_deadline,
+    output::{self, enum_name, table, timestamp},
 };
 use clap::Args;
 use okno_client::v1::{CaseFilter, CaseState, ListCasesRequest, case_filter};
@@ -89,7 +89,7 @@ pub async fn run(session: &Session, args: ListArgs) -> Result<(), Failure> {
             "list by --number, --applicant, --name, --phone, --officer, --office, --state, --due-from or --due-to".to_owned(),
         ));
     };
-    let searched = searched(&by);
+    let searched = describe_filter(&by);
     let request = ListCasesRequest {
         read: session.read(),
         filter: Some(CaseFilter { by: Some(by) }),
@@ -107,11 +107,11 @@ pub async fn run(session: &Session, args: ListArgs) -> Result<(), Failure> {
                 case.case_id.clone(),
                 case.office.clone(),
                 case.service.clone(),
-                plain(case.state().as_str_name(), "CASE_STATE_"),
+                enum_name(case.state().as_str_name(), "CASE_STATE_"),
                 case.applicant.clone(),
                 case.documents.to_string(),
-                case.deadline.as_ref().map(due).unwrap_or_default(),
-                moment(case.opened_at.as_ref()),
+                case.deadline.as_ref().map(format_deadline).unwrap_or_default(),
+                timestamp(case.opened_at.as_ref()),
             ]
         });
         let mut text =
@@ -125,7 +125,7 @@ pub async fn run(session: &Session, args: ListArgs) -> Result<(), Failure> {
 }
 
 /// Describes the filter, for the message printed when no case matches.
-fn searched(by: &case_filter::By) -> String {
+fn describe_filter(by: &case_filter::By) -> String {
     let within =
         |office: &str| if office.is_empty() { String::new() } else { format!(" in office {office}") };
     match by {
@@ -147,7 +147,7 @@ fn searched(by: &case_filter::By) -> String {
         case_filter::By::Office(by) => {
             let state = match by.state() {
                 CaseState::Unspecified => "of any state".to_owned(),
-                state => format!("that is {}", plain(state.as_str_name(), "CASE_STATE_")),
+                state => format!("that is {}", enum_name(state.as_str_name(), "CASE_STATE_")),
             };
             format!("{state}{}", within(&by.office))
         }

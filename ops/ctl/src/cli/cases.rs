@@ -5,7 +5,7 @@ use super::{
     applicants::{self, CorrectArgs, PersonArgs, warnings},
     case_list::{self, ListArgs},
     exchanges::{self, ExchangeCommand},
-    output::{self, facts, moment, plain, table},
+    output::{self, enum_name, key_values, table, timestamp},
     queue,
 };
 use clap::{Args, Subcommand, ValueEnum};
@@ -225,14 +225,14 @@ pub async fn run(session: &Session, command: CaseCommand) -> Result<(), Failure>
         CaseCommand::Open(args) => open(session, args).await,
         CaseCommand::AddDocument(args) => add_document(session, args).await,
         CaseCommand::RemoveDocument { case, number } => {
-            let case_id = by_id(session, case).await?;
+            let case_id = resolve_case_id(session, case).await?;
             let request = RemoveDocumentRequest { meta: session.meta(), case_id, document_number: number };
             let response = session.call(request).await?;
             output::print(session.format, &response, |_| format!("document {number} removed"));
             Ok(())
         }
         CaseCommand::TakeOver { case } => {
-            let case_id = by_id(session, case).await?;
+            let case_id = resolve_case_id(session, case).await?;
             let response = session.call(TakeOverCaseRequest { meta: session.meta(), case_id }).await?;
             output::print(session.format, &response, |r| match r.officer_before.as_str() {
                 "" => format!("{} has the case", r.officer),
@@ -242,12 +242,12 @@ pub async fn run(session: &Session, command: CaseCommand) -> Result<(), Failure>
         }
         CaseCommand::Exchange(command) => exchanges::run(session, command).await,
         CaseCommand::Correct(args) => {
-            let case = by_id(session, args.case.clone()).await?;
+            let case = resolve_case_id(session, args.case.clone()).await?;
             applicants::correct(session, case, args).await
         }
         CaseCommand::Advance(args) => advance(session, args).await,
         CaseCommand::Show { case } => {
-            let case = by_id(session, case).await?;
+            let case = resolve_case_id(session, case).await?;
             let response = session.call(GetCaseRequest { read: session.read(), case_id: case }).await?;
             output::print(session.format, &response, |r| {
                 let served = r.meta.as_ref().map_or(0, |m| m.served_by);
@@ -263,7 +263,7 @@ pub async fn run(session: &Session, command: CaseCommand) -> Result<(), Failure>
 
 /// Resolves a case id or case number to the id. A number is recognized by having no letters and fewer than 32
 /// digits.
-pub async fn by_id(session: &Session, case: String) -> Result<String, Failure> {
+pub async fn resolve_case_id(session: &Session, case: String) -> Result<String, Failure> {
     // Case ids are lowercase.
     let case = case.trim().to_lowercase();
     let digits = case.chars().filter(char::is_ascii_digit).count();
@@ -303,7 +303,7 @@ async fn open(session: &Session, args: OpenArgs) -> Result<(), Failure> {
     let response = session.call(request).await?;
     output::print(session.format, &response, |r| {
         let mut text =
-            format!("case {} opened: {}", r.case_id, plain(r.state().as_str_name(), "CASE_STATE_"));
+            format!("case {} opened: {}", r.case_id, enum_name(r.state().as_str_name(), "CASE_STATE_"));
         warnings(&mut text, &r.warnings);
         text
     });
@@ -317,7 +317,7 @@ async fn add_document(session: &Session, args: DocumentArgs) -> Result<(), Failu
     };
     let request = AddDocumentRequest {
         meta: session.meta(),
-        case_id: by_id(session, args.case).await?,
+        case_id: resolve_case_id(session, args.case).await?,
         kind: args.kind,
         form: form.into(),
         sheets: args.sheets,
@@ -334,13 +334,13 @@ async fn add_document(session: &Session, args: DocumentArgs) -> Result<(), Failu
 }
 
 async fn advance(session: &Session, args: AdvanceArgs) -> Result<(), Failure> {
-    let case_id = by_id(session, args.case).await?;
+    let case_id = resolve_case_id(session, args.case).await?;
     let request = AdvanceCaseRequest { meta: session.meta(), case_id, step: Some(step(args.step)) };
     let response = session.call(request).await?;
     output::print(session.format, &response, |r| {
-        let mut text = format!("case is {}", plain(r.state().as_str_name(), "CASE_STATE_"));
+        let mut text = format!("case is {}", enum_name(r.state().as_str_name(), "CASE_STATE_"));
         if let Some(deadline) = &r.deadline {
-            text.push_str(&format!("; due {}", due(deadline)));
+            text.push_str(&format!("; due {}", format_deadline(deadline)));
         }
         if r.interagency_number != 0 {
             text.push_str(&format!("; request {}", r.interagency_number));
@@ -388,13 +388,16 @@ fn step(command: StepCommand) -> Step {
 async fn history(session: &Session, case: String) -> Result<(), Failure> {
     let request = GetCaseHistoryRequest {
         read: session.read(),
-        case_id: by_id(session, case).await?,
+        case_id: resolve_case_id(session, case).await?,
         page_size: 0,
         page_token: String::new(),
     };
     let response = every_page!(session, request, events);
     output::print(session.format, &response, |r| {
-        let rows = r.events.iter().map(|e| [e.index.to_string(), moment(e.time.as_ref()), actor(e), what(e)]);
+        let rows = r
+            .events
+            .iter()
+            .map(|e| [e.index.to_string(), timestamp(e.time.as_ref()), actor(e), event_text(e)]);
         table(["INDEX", "TIME", "BY", "WHAT"], rows)
     });
     Ok(())
@@ -402,7 +405,7 @@ async fn history(session: &Session, case: String) -> Result<(), Failure> {
 
 async fn watch(session: &Session, args: WatchArgs) -> Result<(), Failure> {
     let case_id = match args.case {
-        Some(case) => by_id(session, case).await?,
+        Some(case) => resolve_case_id(session, case).await?,
         None => String::new(),
     };
     let request = WatchCasesRequest { case_id, office: args.office, resume_token: args.resume };
@@ -421,13 +424,13 @@ async fn watch(session: &Session, args: WatchArgs) -> Result<(), Failure> {
 fn changed(response: &WatchCasesResponse) -> Option<String> {
     let watch_cases_response::Change::Changed(changed) = response.change.as_ref()? else { return None };
     let event = changed.event.clone().unwrap_or_default();
-    let state = plain(changed.state().as_str_name(), "CASE_STATE_");
+    let state = enum_name(changed.state().as_str_name(), "CASE_STATE_");
     Some(format!(
         "{} {} {state} {} {}",
-        moment(event.time.as_ref()),
+        timestamp(event.time.as_ref()),
         changed.case_id,
         actor(&event),
-        what(&event)
+        event_text(&event)
     ))
 }
 
@@ -441,13 +444,13 @@ fn actor(event: &JournalEvent) -> String {
     format!("{}/{}{place}", actor.kind, actor.id)
 }
 
-fn what(event: &JournalEvent) -> String {
+fn event_text(event: &JournalEvent) -> String {
     if event.text.is_empty() { event.kind.clone() } else { event.text.clone() }
 }
 
 /// Formats a deadline with its flags (near, passed, provisional), which must be visible wherever a deadline
 /// is displayed.
-pub fn due(deadline: &Deadline) -> String {
+pub fn format_deadline(deadline: &Deadline) -> String {
     let mut text = deadline.date.clone();
     if deadline.passed {
         text.push_str(" PASSED");
@@ -474,27 +477,27 @@ fn show(case: &Case, served_by: u64) -> String {
     let outcome = if case.outcome() == CaseOutcome::Unspecified {
         String::new()
     } else {
-        plain(case.outcome().as_str_name(), "CASE_OUTCOME_")
+        enum_name(case.outcome().as_str_name(), "CASE_OUTCOME_")
     };
-    let mut marks = Vec::new();
+    let mut flags = Vec::new();
     for (set, text) in [
         (case.term_unverified, "the service's term is not verified against its act"),
         (case.suspension_over, "the suspension is over"),
         (case.storage_over, "the result lies longer than its storage term"),
     ] {
         if set {
-            marks.push(text);
+            flags.push(text);
         }
     }
-    let mut text = facts([
+    let mut text = key_values([
         ("case", case.case_id.clone()),
         ("number", case.number.clone()),
         ("office", case.office.clone()),
         ("service", format!("{} {}", case.service, case.service_name)),
-        ("state", plain(case.state().as_str_name(), "CASE_STATE_")),
+        ("state", enum_name(case.state().as_str_name(), "CASE_STATE_")),
         ("applicants", applicants.join("; ")),
-        ("due", case.deadline.as_ref().map(due).unwrap_or_default()),
-        ("authority due", case.authority_deadline.as_ref().map(due).unwrap_or_default()),
+        ("due", case.deadline.as_ref().map(format_deadline).unwrap_or_default()),
+        ("authority due", case.authority_deadline.as_ref().map(format_deadline).unwrap_or_default()),
         ("suspended", suspension.unwrap_or_default()),
         ("reason", case.reason.clone()),
         ("outcome", outcome),
@@ -502,10 +505,10 @@ fn show(case: &Case, served_by: u64) -> String {
         ("keep until", case.keep_until.clone()),
         ("received by", case.received_by.clone()),
         ("ticket", ticket.unwrap_or_default()),
-        ("opened", moment(case.opened_at.as_ref())),
-        ("changed", moment(case.changed_at.as_ref())),
+        ("opened", timestamp(case.opened_at.as_ref())),
+        ("changed", timestamp(case.changed_at.as_ref())),
         ("note", case.note.clone()),
-        ("marks", marks.join("; ")),
+        ("marks", flags.join("; ")),
         ("warnings", case.warnings.join("; ")),
         ("read from", format!("node {served_by}")),
     ]);
@@ -514,7 +517,7 @@ fn show(case: &Case, served_by: u64) -> String {
             [
                 d.number.to_string(),
                 d.kind.clone(),
-                plain(d.form().as_str_name(), "DOCUMENT_FORM_"),
+                enum_name(d.form().as_str_name(), "DOCUMENT_FORM_"),
                 d.sheets.to_string(),
                 d.reference.clone(),
             ]
@@ -529,9 +532,13 @@ fn show(case: &Case, served_by: u64) -> String {
                 r.number.to_string(),
                 r.authority.clone(),
                 r.subject.clone(),
-                format!("{} {}", moment(r.sent_at.as_ref()), super::correspondence::way(r.sent_by.as_ref()))
-                    .trim_end()
-                    .to_owned(),
+                format!(
+                    "{} {}",
+                    timestamp(r.sent_at.as_ref()),
+                    super::correspondence::way(r.sent_by.as_ref())
+                )
+                .trim_end()
+                .to_owned(),
                 format!("{answered} {}", super::correspondence::way(r.answered_by.as_ref()))
                     .trim_end()
                     .to_owned(),
@@ -545,8 +552,8 @@ fn show(case: &Case, served_by: u64) -> String {
             [
                 s.number.to_string(),
                 s.step.clone(),
-                plain(s.to().as_str_name(), "CASE_STATE_"),
-                moment(s.time.as_ref()),
+                enum_name(s.to().as_str_name(), "CASE_STATE_"),
+                timestamp(s.time.as_ref()),
                 s.actor.as_ref().map(|a| format!("{}/{}", a.kind, a.id)).unwrap_or_default(),
             ]
         });

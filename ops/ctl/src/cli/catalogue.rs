@@ -3,7 +3,7 @@
 use super::{
     Failure, Session,
     catalogue_load::{self, LoadArgs},
-    output::{self, facts, plain, table},
+    output::{self, enum_name, key_values, table},
 };
 use clap::Subcommand;
 use okno_client::v1::{
@@ -41,7 +41,7 @@ pub async fn run(session: &Session, command: CatalogueCommand) -> Result<(), Fai
                 let moved: Vec<_> = calendar.moved.iter().map(|m| format!("{} → {}", m.from, m.to)).collect();
                 let holidays: Vec<_> =
                     calendar.holidays.iter().map(|h| format!("{} {}", h.date, h.name)).collect();
-                facts([
+                key_values([
                     ("year", calendar.year.to_string()),
                     ("region", calendar.region),
                     ("working days", calendar.working_days.to_string()),
@@ -104,9 +104,10 @@ fn source(source: &Source) -> String {
 fn show(service: &Service) -> String {
     let name = service.name.clone().unwrap_or_default();
     let authority = service.authority.as_ref().and_then(|a| a.name.clone()).unwrap_or_default().ru;
-    let receivers: Vec<_> = service.receivers().map(|r| plain(r.as_str_name(), "RECEIVER_KIND_")).collect();
+    let receivers: Vec<_> =
+        service.receivers().map(|r| enum_name(r.as_str_name(), "RECEIVER_KIND_")).collect();
     let source_of = |s: &Option<Source>| s.as_ref().map(source).unwrap_or_default();
-    let mut text = facts([
+    let mut text = key_values([
         ("code", service.code.clone()),
         ("name", name.ru),
         ("in English", name.en),
@@ -129,8 +130,8 @@ fn show(service: &Service) -> String {
             [
                 d.code.clone(),
                 d.name.clone().unwrap_or_default().ru,
-                plain(d.need().as_str_name(), "DOCUMENT_NEED_"),
-                plain(d.presentation().as_str_name(), "DOCUMENT_PRESENTATION_"),
+                enum_name(d.need().as_str_name(), "DOCUMENT_NEED_"),
+                enum_name(d.presentation().as_str_name(), "DOCUMENT_PRESENTATION_"),
             ]
         });
         text.push_str("\n\n");

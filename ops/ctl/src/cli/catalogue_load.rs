@@ -36,9 +36,9 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
     let own = args.dir.or(args.dir_flag);
     let files = match &own {
         Some(dir) => {
-            let Found { files, passed } = files(dir)?;
-            if !passed.is_empty() {
-                eprintln!("passed over, no .toml files: {}", passed.join(", "));
+            let CatalogueFiles { files, skipped } = files(dir)?;
+            if !skipped.is_empty() {
+                eprintln!("passed over, no .toml files: {}", skipped.join(", "));
             }
             files
         }
@@ -46,66 +46,69 @@ pub async fn load(session: &Session, args: LoadArgs) -> Result<(), Failure> {
     };
     let request = ListServicesRequest { read: session.read(), page_size: 0, page_token: String::new() };
     let services = every_page!(session, request, services).services;
-    let misfits = letters::misfits(session, &services, &letters::after(&services, &files)).await?;
+    let mismatches = letters::mismatches(session, &services, &letters::after(&services, &files)).await?;
     if args.dry_run {
         let changes = changes(session, &files, &services).await?;
         match session.format {
             Format::Json => {
-                let (changes, letters) = (as_json(&changes), letters::as_json(&misfits));
-                let told = json!({"dry_run": true, "changes": changes, "letters": letters});
-                output::line(&format!("{told:#}"));
+                let (changes, letters) = (as_json(&changes), letters::as_json(&mismatches));
+                let output_text = json!({"dry_run": true, "changes": changes, "letters": letters});
+                output::line(&format!("{output_text:#}"));
             }
             Format::Table if changes.is_empty() => output::line("nothing would change"),
-            Format::Table => output::line(&shown(&changes, usize::MAX, usize::MAX)),
+            Format::Table => output::line(&to_text(&changes, usize::MAX, usize::MAX)),
         }
-        if session.format == Format::Table && !misfits.is_empty() {
-            output::line(&letters::shown(&misfits));
+        if session.format == Format::Table && !mismatches.is_empty() {
+            output::line(&letters::to_text(&mismatches));
         }
         return Ok(());
     }
-    if misfits.iter().any(|misfit| misfit.is_new) {
-        session.ask(&format!(
+    if mismatches.iter().any(|mismatch| mismatch.is_new) {
+        session.confirm(&format!(
             "Services get other letters, and windows that name theirs call no others:\n{}",
-            letters::shown(&misfits)
+            letters::to_text(&mismatches)
         ))?;
     }
     if own.is_none() && !session.yes {
         let mut lost = changes(session, &files, &services).await?;
-        lost.retain(Change::loses);
+        lost.retain(Change::overwrites_custom);
         if !lost.is_empty() {
-            session.consent(&format!(
+            session.confirm_strictly(&format!(
                 "These records are not as any release shipped them. They would go back to the shipped ones:\n{}\nA folder \
                  of your own is loaded with `catalogue load DIR`.",
-                shown(&lost, RECORDS_SHOWN, LINES_SHOWN)
+                to_text(&lost, RECORDS_SHOWN, LINES_SHOWN)
             ))?;
         }
     }
     let response = session.call(LoadCatalogueRequest { meta: session.meta(), files }).await?;
     output::print(session.format, &response, |r| {
-        let misfits =
-            if misfits.is_empty() { String::new() } else { format!("\n{}", letters::shown(&misfits)) };
+        let mismatches = if mismatches.is_empty() {
+            String::new()
+        } else {
+            format!("\n{}", letters::to_text(&mismatches))
+        };
         format!(
-            "catalogue version {}: {} records put, {} were there already{}{misfits}",
+            "catalogue version {}: {} records put, {} were there already{}{mismatches}",
             r.version,
             r.changed,
             r.unchanged,
-            output::hindered(r.hindered_bookings, "OFFICE")
+            output::conflict_warning(r.hindered_bookings, "OFFICE")
         )
     });
     Ok(())
 }
 
-struct Found {
+struct CatalogueFiles {
     files: Vec<CatalogueFile>,
     /// The paths that were skipped because they are not catalogue files.
-    passed: Vec<String>,
+    skipped: Vec<String>,
 }
 
 /// Reads every `.toml` file under `dir` in path order, or `dir` itself if it is a file. Hidden files and
 /// directories are skipped, because editors and operating systems create them.
-fn files(dir: &Path) -> Result<Found, Failure> {
+fn files(dir: &Path) -> Result<CatalogueFiles, Failure> {
     let usage = |path: &Path, cause: String| Failure::Usage(format!("{}: {cause}", path.display()));
-    let mut found = Found { files: Vec::new(), passed: Vec::new() };
+    let mut found = CatalogueFiles { files: Vec::new(), skipped: Vec::new() };
     let mut walk = walkdir::WalkDir::new(dir).follow_links(true).sort_by_file_name().into_iter();
     while let Some(entry) = walk.next() {
         let entry = match entry {
@@ -121,25 +124,25 @@ fn files(dir: &Path) -> Result<Found, Failure> {
         let hidden = entry.depth() > 0 && is_hidden(path);
         if entry.file_type().is_dir() {
             if hidden {
-                found.passed.push(format!("{name}/"));
+                found.skipped.push(format!("{name}/"));
                 walk.skip_current_dir();
             }
             continue;
         }
         let is_toml = path.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("toml"));
         if hidden || !is_toml {
-            found.passed.push(name);
+            found.skipped.push(name);
             continue;
         }
         let text = read_text(path, FILE_MAX).map_err(|error| usage(path, error.to_string()))?;
         found.files.push(CatalogueFile { path: name.replace('\\', "/"), text });
     }
     if found.files.is_empty() {
-        let passed = match found.passed.is_empty() {
+        let skipped = match found.skipped.is_empty() {
             true => "it is empty".to_owned(),
-            false => format!("only {}", found.passed.join(", ")),
+            false => format!("only {}", found.skipped.join(", ")),
         };
-        return Err(usage(dir, format!("holds no .toml file: {passed}")));
+        return Err(usage(dir, format!("holds no .toml file: {skipped}")));
     }
     Ok(found)
 }
@@ -160,7 +163,7 @@ struct Change {
 
 impl Change {
     /// Returns true if the change would overwrite a record that the region customized.
-    fn loses(&self) -> bool {
+    fn overwrites_custom(&self) -> bool {
         self.lines.is_some() && !self.shipped
     }
 }
@@ -180,7 +183,7 @@ async fn changes(
     let mut changes = Vec::new();
     for (kind, table) in files.iter().flat_map(|file| records(&file.text).unwrap_or_default()) {
         let file = of_file(kind, &table);
-        let now = present(session, kind, &file, services).await?;
+        let now = current_record(session, kind, &file, services).await?;
         let lines = now.as_ref().map(|now| compare(now, &file));
         if lines.as_ref().is_some_and(Vec::is_empty) {
             continue;
@@ -199,7 +202,7 @@ async fn changes(
 }
 
 /// Fetches the cluster's current version of the record `file`, if it has one.
-async fn present(
+async fn current_record(
     session: &Session,
     kind: &str,
     file: &Record,
@@ -226,7 +229,7 @@ async fn present(
     })
 }
 
-fn shown(changes: &[Change], records: usize, lines: usize) -> String {
+fn to_text(changes: &[Change], records: usize, lines: usize) -> String {
     let mut text = String::new();
     for change in changes.iter().take(records) {
         text.push_str(&format!("  {}{}\n", change.name, if change.lines.is_none() { ": new" } else { "" }));
@@ -290,10 +293,10 @@ mod tests {
         let paths: Vec<_> = found.files.iter().map(|file| file.path.as_str()).collect();
         assert_eq!(paths, ["a.toml", "b.TOML", "in/c.Toml"]);
         assert!(found.files.iter().all(|file| file.text == "format = 1\r\n"), "without its mark");
-        let mut passed = found.passed;
-        passed.sort();
+        let mut skipped = found.skipped;
+        skipped.sort();
         assert_eq!(
-            passed,
+            skipped,
             [".#a.toml", "._a.toml", ".git/", "e.toml.bak", "f.orig", "in/d.toml~", "notes.txt"]
         );
         let one = files(&dir.path().join("b.TOML")).expect("one file");
@@ -302,14 +305,14 @@ mod tests {
 
     #[test]
     fn a_folder_without_a_catalogue_says_what_it_holds() {
-        let told = |dir: &Path| files(dir).err().expect("nothing to load").to_string();
-        assert!(told(folder(&[]).path()).contains("it is empty"));
-        assert!(told(folder(&["a.toml.txt"]).path()).contains("only a.toml.txt"));
-        assert!(told(Path::new("/nonexistent")).contains("/nonexistent"));
+        let output_text = |dir: &Path| files(dir).err().expect("nothing to load").to_string();
+        assert!(output_text(folder(&[]).path()).contains("it is empty"));
+        assert!(output_text(folder(&["a.toml.txt"]).path()).contains("only a.toml.txt"));
+        assert!(output_text(Path::new("/nonexistent")).contains("/nonexistent"));
         let broken = folder(&["a.toml"]);
         fs::write(broken.path().join("a.toml"), b"name = \"\xef\xf0\xe8\"").expect("written");
-        let told = told(broken.path());
-        assert!(told.contains("a.toml") && told.contains("Windows-1251"), "{told}");
+        let output_text = output_text(broken.path());
+        assert!(output_text.contains("a.toml") && output_text.contains("Windows-1251"), "{output_text}");
     }
 
     #[test]
@@ -317,9 +320,11 @@ mod tests {
         let change = |lines: Option<Vec<Line>>, shipped| Change { name: "service x".into(), lines, shipped };
         let line = || Some(vec![("execution.days".to_owned(), "7".to_owned(), "5".to_owned())]);
         assert!(
-            !change(None, false).loses() && !change(line(), true).loses() && change(line(), false).loses()
+            !change(None, false).overwrites_custom()
+                && !change(line(), true).overwrites_custom()
+                && change(line(), false).overwrites_custom()
         );
-        let text = shown(&[change(line(), false), change(None, false)], 1, 5);
+        let text = to_text(&[change(line(), false), change(None, false)], 1, 5);
         assert_eq!(text, "  service x\n    execution.days: \"7\" → \"5\"\n  and 1 more records");
     }
 }

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 /// A mismatch between an office's ticket prefixes and the prefixes that its windows serve.
 #[derive(Debug, PartialEq)]
-pub struct Misfit {
+pub struct PrefixMismatch {
     office: String,
     /// The prefixes whose tickets no window calls.
     uncalled: Vec<String>,
@@ -35,7 +35,7 @@ pub fn after(now: &[Service], files: &[CatalogueFile]) -> Vec<Service> {
         let text = |key: &str| record.get(key).and_then(toml::Value::as_str).unwrap_or_default();
         let service = Service {
             code: text("code").to_owned(),
-            ticket_group: lookalike::letters(text("group")),
+            ticket_group: lookalike::normalize(text("group")),
             active: record.get("active").and_then(toml::Value::as_bool).unwrap_or(true),
             ..Service::default()
         };
@@ -46,7 +46,11 @@ pub fn after(now: &[Service], files: &[CatalogueFile]) -> Vec<Service> {
 }
 
 /// Returns the offices whose windows would not match the ticket prefixes of the services in `then`.
-pub async fn misfits(session: &Session, now: &[Service], then: &[Service]) -> Result<Vec<Misfit>, Failure> {
+pub async fn mismatches(
+    session: &Session,
+    now: &[Service],
+    then: &[Service],
+) -> Result<Vec<PrefixMismatch>, Failure> {
     let request = ListOfficesRequest { read: session.read(), ..ListOfficesRequest::default() };
     let offices = every_page!(session, request, offices).offices;
     let mut found = Vec::new();
@@ -62,18 +66,18 @@ pub async fn misfits(session: &Session, now: &[Service], then: &[Service]) -> Re
             ..GetQueueSettingsRequest::default()
         };
         let groups = session.call(request).await?.settings.unwrap_or_default().groups;
-        found.extend(misfit(code, &groups, &windows, now, then));
+        found.extend(mismatch(code, &groups, &windows, now, then));
     }
     Ok(found)
 }
 
-fn misfit(
+fn mismatch(
     office: String,
     groups: &[ServiceGroup],
     windows: &[Window],
     now: &[Service],
     then: &[Service],
-) -> Option<Misfit> {
+) -> Option<PrefixMismatch> {
     let (before, after) = (letters(groups, now), letters(groups, then));
     let has_services = |letters: &Letters<'_>, letter: &str| {
         letters.get(letter).is_some_and(|of| of.iter().any(|of| !matches!(of, Of::Purpose(_))))
@@ -85,28 +89,28 @@ fn misfit(
     let (uncalled_before, uncalled) = (uncalled(&before, windows), uncalled(&after, windows));
     let is_new = !idle.is_empty() || uncalled.iter().any(|letter| !uncalled_before.contains(letter));
     let uncalled: Vec<String> = uncalled.into_iter().map(str::to_owned).collect();
-    (is_new || !uncalled.is_empty()).then_some(Misfit { office, uncalled, idle, is_new })
+    (is_new || !uncalled.is_empty()).then_some(PrefixMismatch { office, uncalled, idle, is_new })
 }
 
 /// Formats the mismatches for display, one line per office.
-pub fn shown(misfits: &[Misfit]) -> String {
-    let line = |misfit: &Misfit| {
-        let Misfit { office, uncalled, idle, .. } = misfit;
+pub fn to_text(mismatches: &[PrefixMismatch]) -> String {
+    let line = |mismatch: &PrefixMismatch| {
+        let PrefixMismatch { office, uncalled, idle, .. } = mismatch;
         let uncalled =
             (!uncalled.is_empty()).then(|| format!("no window calls tickets of {}", uncalled.join(", ")));
         let idle = (!idle.is_empty())
             .then(|| format!("windows name {}, which no service has any more", idle.join(", ")));
-        let said: Vec<String> = uncalled.into_iter().chain(idle).collect();
-        format!("  {office}: {}", said.join("; "))
+        let problems: Vec<String> = uncalled.into_iter().chain(idle).collect();
+        format!("  {office}: {}", problems.join("; "))
     };
-    let mut lines: Vec<String> = misfits.iter().map(line).collect();
+    let mut lines: Vec<String> = mismatches.iter().map(line).collect();
     lines.push("What a window calls: oknoctl directory window put OFFICE NUMBER --groups А,Б".to_owned());
     lines.join("\n")
 }
 
-pub fn as_json(misfits: &[Misfit]) -> Vec<Value> {
-    let one = |misfit: &Misfit| json!({"office": misfit.office, "uncalled": misfit.uncalled, "without_service": misfit.idle});
-    misfits.iter().map(one).collect()
+pub fn as_json(mismatches: &[PrefixMismatch]) -> Vec<Value> {
+    let one = |mismatch: &PrefixMismatch| json!({"office": mismatch.office, "uncalled": mismatch.uncalled, "without_service": mismatch.idle});
+    mismatches.iter().map(one).collect()
 }
 
 #[cfg(test)]
@@ -125,13 +129,13 @@ mod tests {
             ticket_groups: letters.iter().map(|letter| (*letter).to_owned()).collect(),
             ..Window::default()
         };
-        let misfit = |windows: &[Window], then: &[Service]| misfit("c1".into(), &[], windows, &now, then);
+        let misfit = |windows: &[Window], then: &[Service]| mismatch("c1".into(), &[], windows, &now, then);
 
         let own = [window(&["П", "Н"]), window(&["У", "Р", "С"])];
         let hit = misfit(&own, &then).expect("nobody would call М");
         assert_eq!((hit.uncalled.clone(), hit.idle.clone()), (vec!["М".to_owned()], vec!["П".to_owned()]));
         assert!(hit.is_new);
-        let told = shown(&[hit]);
+        let told = to_text(&[hit]);
         assert!(told.contains("c1: no window calls tickets of М; windows name П"), "{told}");
         assert_eq!(misfit(&own, &now), None);
 

@@ -5,7 +5,7 @@
 
 use super::{
     Failure, Session, fan_out,
-    output::{self, Format, moment, table},
+    output::{self, Format, table, timestamp},
 };
 use clap::Subcommand;
 use okno_client::v1::{CallerCertificate, ListCallersRequest, ListCallersResponse};
@@ -31,11 +31,11 @@ pub enum CertificateCommand {
 pub async fn run(session: &Session, command: CertificateCommand) -> Result<(), Failure> {
     let CertificateCommand::List { within, all } = command;
     let (mut answers, mut silent, mut first_error) = (Vec::new(), Vec::new(), None);
-    for said in fan_out::ask(session, ListCallersRequest {}).await {
-        match said.answer {
+    for reply in fan_out::call_all(session, ListCallersRequest {}).await {
+        match reply.answer {
             Ok(answer) => answers.push(answer),
             Err(error) => {
-                silent.push(format!("{} ({})", said.endpoint, error.reason()));
+                silent.push(format!("{} ({})", reply.endpoint, error.reason()));
                 first_error = first_error.or(Some(error));
             }
         }
@@ -53,8 +53,8 @@ pub async fn run(session: &Session, command: CertificateCommand) -> Result<(), F
         let rows = found.certificates.iter().map(|one| {
             [
                 one.caller.clone(),
-                moment(one.ends.as_ref()),
-                moment(one.last_seen.as_ref()),
+                timestamp(one.ends.as_ref()),
+                timestamp(one.last_seen.as_ref()),
                 one.serial.clone(),
             ]
         });
@@ -86,17 +86,17 @@ fn merge(answers: Vec<ListCallersResponse>, until: Option<i64>) -> ListCallersRe
     }
     // A certificate is superseded if it has not been used since a later-expiring one first appeared. A caller
     // with two devices keeps using both.
-    let given_up = |old: &CallerCertificate, of_same: &[CallerCertificate]| {
-        of_same.iter().any(|new| {
+    let is_superseded = |old: &CallerCertificate, same_caller: &[CallerCertificate]| {
+        same_caller.iter().any(|new| {
             seconds(&new.ends) > seconds(&old.ends) && seconds(&new.first_seen) > seconds(&old.last_seen)
         })
     };
-    let wanted = |one: &&CallerCertificate, of_same: &[CallerCertificate]| {
-        until.is_none_or(|until| seconds(&one.ends) <= until && !given_up(one, of_same))
+    let wanted = |one: &&CallerCertificate, same_caller: &[CallerCertificate]| {
+        until.is_none_or(|until| seconds(&one.ends) <= until && !is_superseded(one, same_caller))
     };
     let mut certificates: Vec<CallerCertificate> = by_caller
         .values()
-        .flat_map(|of_same| of_same.iter().filter(|one| wanted(one, of_same)).cloned())
+        .flat_map(|same_caller| same_caller.iter().filter(|one| wanted(one, same_caller)).cloned())
         .collect();
     certificates.sort_by_key(|one| seconds(&one.ends));
     ListCallersResponse { served_by, certificates }

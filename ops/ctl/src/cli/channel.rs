@@ -2,7 +2,7 @@
 
 use super::{
     Failure, Session, bodies, cases,
-    output::{self, facts, moment, plain, table},
+    output::{self, enum_name, key_values, table, timestamp},
 };
 use clap::{Args, Subcommand};
 use okno_client::v1::{
@@ -15,7 +15,7 @@ use okno_client::v1::{
 use std::path::PathBuf;
 
 /// The page size for lists. A backlog holds at most 100,000 messages.
-const PAGE: u32 = 1_000;
+const PAGE_SIZE: u32 = 1_000;
 /// The maximum number of dead letters that one call can redrive or discard.
 const MOVED_MAX: u32 = 64;
 /// The maximum size of a module file, in bytes.
@@ -54,11 +54,11 @@ pub enum ChannelCommand {
     /// List dead letters (messages that exhausted their attempts) with the reason for each
     DeadLetters { channel: String },
     /// Move dead letters to the end of the backlog and reset their attempts
-    Redrive(DeadArgs),
+    Redrive(DeadLetterArgs),
     /// Discard dead letters permanently and notify their requesters
     Discard {
         #[command(flatten)]
-        which: DeadArgs,
+        which: DeadLetterArgs,
         /// Reason for discarding, shown to the requester
         #[arg(long)]
         reason: String,
@@ -104,7 +104,7 @@ pub enum ChannelCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct DeadArgs {
+pub struct DeadLetterArgs {
     channel: String,
     /// Ids of the messages, as listed by dead-letters
     #[arg(required_unless_present = "oldest", conflicts_with = "oldest", num_args = 0..=64)]
@@ -124,7 +124,7 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
             let request = ShowChannelRequest { channel, read: session.read() };
             let response = session.call(request).await?;
             output::print(session.format, &response, |r| {
-                let figures = r.figures.as_ref().map(shown).unwrap_or_default();
+                let figures = r.figures.as_ref().map(details).unwrap_or_default();
                 let attached = if r.connectors.is_empty() {
                     "no connector is attached".to_owned()
                 } else {
@@ -160,26 +160,30 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
         ChannelCommand::Pause { channel, reason } => {
             let request = PauseChannelRequest { meta: session.meta(), channel, reason };
             let response = session.call(request).await?;
-            output::print(session.format, &response, |r| r.figures.as_ref().map(shown).unwrap_or_default());
+            output::print(session.format, &response, |r| r.figures.as_ref().map(details).unwrap_or_default());
         }
         ChannelCommand::Resume { channel } => {
             let response = session.call(ResumeChannelRequest { meta: session.meta(), channel }).await?;
-            output::print(session.format, &response, |r| r.figures.as_ref().map(shown).unwrap_or_default());
+            output::print(session.format, &response, |r| r.figures.as_ref().map(details).unwrap_or_default());
         }
         ChannelCommand::Drain { channel, reason } => {
             let request = DrainChannelRequest { meta: session.meta(), channel, reason };
             let response = session.call(request).await?;
             output::print(session.format, &response, |r| {
-                format!("{}\n{} messages are left", r.figures.as_ref().map(shown).unwrap_or_default(), r.left)
+                format!(
+                    "{}\n{} messages are left",
+                    r.figures.as_ref().map(details).unwrap_or_default(),
+                    r.left
+                )
             });
         }
         ChannelCommand::DeadLetters { channel } => {
-            let (page_size, page_token) = (PAGE, String::new());
+            let (page_size, page_token) = (PAGE_SIZE, String::new());
             let request = ListDeadLettersRequest { channel, page_size, page_token, read: session.read() };
             let response = every_page!(session, request, letters);
             output::print(session.format, &response, dead_table);
         }
-        ChannelCommand::Redrive(DeadArgs { channel, messages, oldest }) => {
+        ChannelCommand::Redrive(DeadLetterArgs { channel, messages, oldest }) => {
             let request = RedriveDeadLettersRequest {
                 meta: session.meta(),
                 channel,
@@ -191,8 +195,8 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
                 format!("{} dead letters wait again; {} are left", r.moved, r.left)
             });
         }
-        ChannelCommand::Discard { which: DeadArgs { channel, messages, oldest }, reason } => {
-            session.ask("These dead letters are given up for good, and whoever asked is told.")?;
+        ChannelCommand::Discard { which: DeadLetterArgs { channel, messages, oldest }, reason } => {
+            session.confirm("These dead letters are given up for good, and whoever asked is told.")?;
             let request = DiscardDeadLettersRequest {
                 meta: session.meta(),
                 channel,
@@ -206,7 +210,7 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
             });
         }
         ChannelCommand::Parked { channel } => {
-            let (page_size, page_token) = (PAGE, String::new());
+            let (page_size, page_token) = (PAGE_SIZE, String::new());
             let request = ListParkedLettersRequest { channel, page_size, page_token, read: session.read() };
             let response = every_page!(session, request, letters);
             output::print(session.format, &response, parked_table);
@@ -220,13 +224,13 @@ pub async fn run(session: &Session, command: ChannelCommand) -> Result<(), Failu
             read_body(session, channel, whose, out).await?;
         }
         ChannelCommand::Assign { channel, letter, case } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let request = AssignLetterRequest { meta: session.meta(), channel, number: letter, case_id };
             let response = session.call(request).await?;
             output::print(session.format, &response, |_| "the letter is on its way to the case".to_owned());
         }
         ChannelCommand::Drop { channel, letter, reason } => {
-            session.ask(&format!("Letter {letter} will belong to nobody."))?;
+            session.confirm(&format!("Letter {letter} will belong to nobody."))?;
             let request = DropLetterRequest { meta: session.meta(), channel, number: letter, reason };
             let response = session.call(request).await?;
             output::print(session.format, &response, |_| "the letter is nobody's".to_owned());
@@ -252,14 +256,14 @@ fn list(channels: &[ChannelFigures]) -> String {
     let rows = channels.iter().map(|c| {
         [
             c.channel.clone(),
-            plain(c.mode().as_str_name(), "CHANNEL_MODE_"),
-            plain(c.breaker().as_str_name(), "BREAKER_STATE_"),
+            enum_name(c.mode().as_str_name(), "CHANNEL_MODE_"),
+            enum_name(c.breaker().as_str_name(), "BREAKER_STATE_"),
             c.live.to_string(),
             c.out.to_string(),
             c.asking.to_string(),
             c.dead.to_string(),
             c.parked.to_string(),
-            moment(c.oldest.as_ref()),
+            timestamp(c.oldest.as_ref()),
             c.title.clone(),
         ]
     });
@@ -269,20 +273,20 @@ fn list(channels: &[ChannelFigures]) -> String {
     )
 }
 
-fn shown(c: &ChannelFigures) -> String {
-    facts([
+fn details(c: &ChannelFigures) -> String {
+    key_values([
         ("channel", format!("{} {}", c.channel, c.title)),
-        ("mode", plain(c.mode().as_str_name(), "CHANNEL_MODE_")),
+        ("mode", enum_name(c.mode().as_str_name(), "CHANNEL_MODE_")),
         ("reason", c.mode_reason.clone()),
-        ("since", moment(c.mode_since.as_ref())),
-        ("breaker", plain(c.breaker().as_str_name(), "BREAKER_STATE_")),
-        ("open until", moment(c.breaker_until.as_ref())),
+        ("since", timestamp(c.mode_since.as_ref())),
+        ("breaker", enum_name(c.breaker().as_str_name(), "BREAKER_STATE_")),
+        ("open until", timestamp(c.breaker_until.as_ref())),
         ("messages", c.live.to_string()),
         ("out", c.out.to_string()),
         ("asking others", c.asking.to_string()),
         ("awaiting answers", c.awaiting.to_string()),
         ("dead", c.dead.to_string()),
-        ("oldest", moment(c.oldest.as_ref())),
+        ("oldest", timestamp(c.oldest.as_ref())),
         ("letters", format!("{}, of them {} parked", c.letters, c.parked)),
         ("handed out", c.handed_total.to_string()),
         ("failed", c.failed_total.to_string()),
@@ -300,7 +304,7 @@ fn connectors(connectors: &[AttachedConnector]) -> String {
             c.connector.clone(),
             c.instance.clone(),
             c.node_id.to_string(),
-            moment(c.heard_at.as_ref()),
+            timestamp(c.heard_at.as_ref()),
             c.unacknowledged.to_string(),
             c.working.to_string(),
             c.software.clone(),
@@ -315,9 +319,9 @@ fn dead_table(response: &ListDeadLettersResponse) -> String {
             l.message_id.clone(),
             l.kind.clone(),
             l.attempts.to_string(),
-            moment(l.accepted_at.as_ref()),
-            moment(l.buried_at.as_ref()),
-            moment(l.expires_at.as_ref()),
+            timestamp(l.accepted_at.as_ref()),
+            timestamp(l.buried_at.as_ref()),
+            timestamp(l.expires_at.as_ref()),
             l.received.iter().map(|body| body.number.to_string()).collect::<Vec<_>>().join(","),
             l.reason.clone(),
         ]
@@ -333,7 +337,7 @@ fn parked_table(response: &ListParkedLettersResponse) -> String {
             l.about.clone(),
             l.kind.clone(),
             l.subject.clone(),
-            moment(l.received_at.as_ref()),
+            timestamp(l.received_at.as_ref()),
             l.reason.clone(),
         ]
     });

@@ -2,7 +2,7 @@
 
 use super::{
     Failure, Session,
-    output::{self, Format, facts, moment, plain, table},
+    output::{self, Format, enum_name, key_values, table, timestamp},
 };
 use clap::{Args, Subcommand};
 use futures::future::join_all;
@@ -21,11 +21,11 @@ use std::{
 };
 
 /// How long to wait for the endpoints to report a new leader. A transfer takes at most two elections.
-const TRANSFER_SEEN_WITHIN: Duration = Duration::from_secs(5);
+const TRANSFER_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long to wait for members to digest their rows at a marker. A gigabyte takes a few seconds.
-const DIGEST_WITHIN: Duration = Duration::from_secs(60);
+const DIGEST_TIMEOUT: Duration = Duration::from_secs(60);
 /// The polling interval while waiting for a leadership transfer or for digests.
-const POLL: Duration = Duration::from_millis(100);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Args)]
 pub struct TransferArgs {
@@ -141,8 +141,8 @@ fn status_row(endpoint: &str, status: &GetStatusResponse) -> [String; 9] {
     [
         endpoint.to_owned(),
         status.node_id.to_string(),
-        plain(status.phase().as_str_name(), "NODE_PHASE_"),
-        plain(status.role().as_str_name(), "MEMBER_ROLE_"),
+        enum_name(status.phase().as_str_name(), "NODE_PHASE_"),
+        enum_name(status.role().as_str_name(), "MEMBER_ROLE_"),
         node(status.leader),
         status.term.to_string(),
         status.applied_index.to_string(),
@@ -167,7 +167,7 @@ pub async fn transfer_leader(session: &Session, args: TransferArgs) -> Result<()
         }
     };
     let expected = args.to.unwrap_or(response.leader);
-    let give_up = Instant::now() + TRANSFER_SEEN_WITHIN;
+    let deadline = Instant::now() + TRANSFER_TIMEOUT;
     let term = loop {
         session.client.find_leader().await;
         // Require confirmation from the new leader itself, not only from its peers.
@@ -176,13 +176,13 @@ pub async fn transfer_leader(session: &Session, args: TransferArgs) -> Result<()
         {
             break term.unwrap_or(response.term);
         }
-        if Instant::now() >= give_up {
+        if Instant::now() >= deadline {
             return Err(Failure::Broken(format!(
                 "node {expected} should lead, but {} is seen to lead",
                 session.client.leader().map_or_else(|| "nobody".to_owned(), |id| format!("node {id}"))
             )));
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     };
     let response = TransferLeaderResponse { leader: expected, term, served_by: response.served_by };
     output::print(session.format, &response, |r| format!("node {} leads in term {}", r.leader, r.term));
@@ -205,13 +205,13 @@ pub async fn digest(session: &Session, args: DigestArgs) -> Result<(), Failure> 
     } else {
         0
     };
-    let give_up = Instant::now() + DIGEST_WITHIN;
+    let deadline = Instant::now() + DIGEST_TIMEOUT;
     let response = loop {
         let response = session.call(GetDigestsRequest {}).await?;
         if response.members.iter().all(|member| member.marker_index >= marker) {
             break response;
         }
-        if Instant::now() >= give_up {
+        if Instant::now() >= deadline {
             let late: Vec<_> = response
                 .members
                 .iter()
@@ -223,7 +223,7 @@ pub async fn digest(session: &Session, args: DigestArgs) -> Result<(), Failure> 
                 late.join(", ")
             )));
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     };
     output::print(session.format, &response, |r| {
         let rows = r.members.iter().map(|m| {
@@ -266,8 +266,8 @@ pub async fn notices(session: &Session, args: NoticesArgs) -> Result<(), Failure
         output::print_line(session.format, &response, |r| match &r.update {
             Some(watch_notices_response::Update::Notice(notice)) => Some(format!(
                 "{} {} {} {}",
-                moment(notice.time.as_ref()),
-                plain(notice.severity().as_str_name(), "SEVERITY_"),
+                timestamp(notice.time.as_ref()),
+                enum_name(notice.severity().as_str_name(), "SEVERITY_"),
                 notice.kind,
                 notice.text_ru
             )),
@@ -285,11 +285,11 @@ pub async fn entity(session: &Session, command: EntityCommand) -> Result<(), Fai
             output::print(session.format, &response, |r| {
                 let entity = r.entity.clone().unwrap_or_default();
                 let quarantine = if r.quarantined {
-                    format!("{} since {}", r.quarantine_reason, moment(r.quarantined_at.as_ref()))
+                    format!("{} since {}", r.quarantine_reason, timestamp(r.quarantined_at.as_ref()))
                 } else {
                     String::new()
                 };
-                facts([
+                key_values([
                     ("entity", format!("{}/{}", entity.kind, entity.id)),
                     ("exists", r.exists.to_string()),
                     ("last commit", format!("{}.{}", r.head_term, r.head_counter)),
@@ -331,7 +331,7 @@ pub async fn level(session: &Session, command: LevelCommand) -> Result<(), Failu
         }
         LevelCommand::Raise { to, dry_run } => {
             if !dry_run {
-                session.ask("The level is raised for good: no older program can take part any more.")?;
+                session.confirm("The level is raised for good: no older program can take part any more.")?;
             }
             session.client.find_leader().await;
             let request = RaiseLevelRequest { meta: session.meta(), to: to.unwrap_or_default(), dry_run };

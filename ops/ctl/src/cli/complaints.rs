@@ -1,6 +1,6 @@
 //! `oknoctl complaint`: records, ends, lists and counts complaints (R-C16).
 
-use super::{Failure, Session, output, registers::named};
+use super::{Failure, Session, output, registers::parse_enum};
 use clap::{Args, Subcommand};
 use okno_client::v1::{self, ComplaintGround, ComplaintOutcome};
 
@@ -81,11 +81,11 @@ pub struct Period {
 const GROUND: &str = "COMPLAINT_GROUND_";
 const OUTCOME: &str = "COMPLAINT_OUTCOME_";
 fn ground(text: &str) -> Result<i32, String> {
-    named(text, GROUND, |n| Some(ComplaintGround::try_from(n).ok()?.as_str_name()))
+    parse_enum(text, GROUND, |n| Some(ComplaintGround::try_from(n).ok()?.as_str_name()))
 }
 
 fn outcome(text: &str) -> Result<i32, String> {
-    named(text, OUTCOME, |n| Some(ComplaintOutcome::try_from(n).ok()?.as_str_name()))
+    parse_enum(text, OUTCOME, |n| Some(ComplaintOutcome::try_from(n).ok()?.as_str_name()))
 }
 
 pub fn due(deadline: Option<&v1::Deadline>) -> String {
@@ -98,7 +98,7 @@ pub fn due(deadline: Option<&v1::Deadline>) -> String {
 fn state(complaint: &v1::Complaint) -> String {
     match complaint.outcome() {
         ComplaintOutcome::Unspecified => "open".to_owned(),
-        outcome => output::plain(outcome.as_str_name(), OUTCOME),
+        outcome => output::enum_name(outcome.as_str_name(), OUTCOME),
     }
 }
 
@@ -122,7 +122,7 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
             });
         }
         ComplaintCommand::End { complaint, outcome, answer, reference, day, to } => {
-            session.ask("Record the decision? It cannot be changed.")?;
+            session.confirm("Record the decision? It cannot be changed.")?;
             let request = v1::EndComplaintRequest {
                 meta,
                 complaint_id: complaint,
@@ -138,10 +138,10 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
             let response = session.call(v1::GetComplaintRequest { read, complaint_id: complaint }).await?;
             output::print(format, &response, |r| {
                 let one = r.complaint.clone().unwrap_or_default();
-                output::facts([
+                output::key_values([
                     ("number", one.number.clone()),
                     ("state", state(&one)),
-                    ("ground", output::plain(one.ground().as_str_name(), GROUND)),
+                    ("ground", output::enum_name(one.ground().as_str_name(), GROUND)),
                     ("office", one.office),
                     ("registered", one.registered_on),
                     ("due", due(one.deadline.as_ref())),
@@ -169,7 +169,7 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
             };
             output::print(format, &every_page!(session, request, complaints), |r| {
                 let rows = r.complaints.iter().map(|one| {
-                    let ground = output::plain(one.ground().as_str_name(), GROUND);
+                    let ground = output::enum_name(one.ground().as_str_name(), GROUND);
                     [
                         one.number.clone(),
                         one.registered_on.clone(),
@@ -204,7 +204,7 @@ pub async fn complaint(session: &Session, command: ComplaintCommand) -> Result<(
                         row[0] = if one.ground == 0 {
                             "all".to_owned()
                         } else {
-                            output::plain(one.ground().as_str_name(), GROUND)
+                            output::enum_name(one.ground().as_str_name(), GROUND)
                         };
                         row
                     });

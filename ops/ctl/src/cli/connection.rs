@@ -57,14 +57,14 @@ pub struct Connection {
 }
 
 impl Connection {
-    /// Builds the client settings, or fails if something is missing or invalid. `usual` is the command's
+    /// Builds the client settings, or fails if something is missing or invalid. `default_identity` is the command's
     /// default identity, used unless `--as` is given.
-    pub fn settings(&self, usual: Option<&str>) -> Result<Settings, Failure> {
+    pub fn settings(&self, default_identity: Option<&str>) -> Result<Settings, Failure> {
         let mut context = match &self.config {
             Some(path) => Context::load(path)?,
             None => Context::default(),
         };
-        match (&self.identity, usual) {
+        match (&self.identity, default_identity) {
             (Some(name), _) if !context.assume(name) => {
                 return Err(Failure::Usage(format!(
                     "--as {name}: the context file has no [identity.{name}]"
@@ -98,8 +98,8 @@ impl Connection {
         Ok(settings)
     }
 
-    pub fn client(&self, usual: Option<&str>) -> Result<Client, Failure> {
-        Ok(Client::new(self.settings(usual)?)?)
+    pub fn client(&self, default_identity: Option<&str>) -> Result<Client, Failure> {
+        Ok(Client::new(self.settings(default_identity)?)?)
     }
 
     /// Returns the metadata for a mutating call. Without `--request-id` the id is empty, and the client

@@ -1,6 +1,6 @@
 //! `oknoctl request`: requests to authorities that staff send by letter, telephone or in person, and their answers (R-C19).
 
-use super::{Failure, Session, cases::by_id, complaints::due, output, registers::named};
+use super::{Failure, Session, cases::resolve_case_id, complaints::due, output, registers::parse_enum};
 use clap::{Args, Subcommand};
 use okno_client::v1::{self, RequestMeans};
 
@@ -57,13 +57,13 @@ pub struct Way {
 }
 
 fn means(text: &str) -> Result<i32, String> {
-    named(text, MEANS, |n| Some(RequestMeans::try_from(n).ok()?.as_str_name()))
+    parse_enum(text, MEANS, |n| Some(RequestMeans::try_from(n).ok()?.as_str_name()))
 }
 
 /// Formats how a request or answer was delivered as one line. Returns an empty string for `None`.
 pub fn way(way: Option<&v1::RequestWay>) -> String {
     let Some(way) = way else { return String::new() };
-    let means = output::plain(way.means().as_str_name(), MEANS);
+    let means = output::enum_name(way.means().as_str_name(), MEANS);
     let parts = [&means, &way.day, &way.number, &way.person, &way.phone].map(String::as_str);
     parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }
@@ -72,13 +72,13 @@ pub async fn request(session: &Session, command: RequestCommand) -> Result<(), F
     let (format, meta, read) = (session.format, session.meta(), session.read());
     match command {
         RequestCommand::Send { case, authority, subject, way } => {
-            let (case_id, way) = (by_id(session, case).await?, Some(way.into()));
+            let (case_id, way) = (resolve_case_id(session, case).await?, Some(way.into()));
             let response =
                 session.call(v1::RecordRequestRequest { meta, case_id, authority, subject, way }).await?;
             output::print(format, &response, |r| format!("request {}", r.number));
         }
         RequestCommand::Answer { case, request: number, answer, way } => {
-            let (case_id, way) = (by_id(session, case).await?, Some(way.into()));
+            let (case_id, way) = (resolve_case_id(session, case).await?, Some(way.into()));
             let response =
                 session.call(v1::RecordAnswerRequest { meta, case_id, number, answer, way }).await?;
             output::print(format, &response, |_| format!("request {number} is answered"));

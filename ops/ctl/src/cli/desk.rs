@@ -3,8 +3,8 @@
 
 use super::{
     Failure, Session, bodies, cases,
-    forms::Out,
-    output::{self, facts, moment, table},
+    forms::OutputArgs,
+    output::{self, key_values, table, timestamp},
 };
 use clap::Subcommand;
 use okno_client::{money::roubles, v1};
@@ -78,7 +78,7 @@ pub enum AskCommand {
         number: u32,
         uin: String,
         #[command(flatten)]
-        out: Out,
+        out: OutputArgs,
     },
 }
 
@@ -89,7 +89,7 @@ pub async fn run(session: &Session, command: AskCommand) -> Result<(), Failure> 
             output::print(format, &session.call(v1::ListDataKindsRequest { read }).await?, kinds)
         }
         AskCommand::Propose { case } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             output::print(
                 format,
                 &session.call(v1::ProposeRequestsRequest { read, case_id }).await?,
@@ -98,7 +98,7 @@ pub async fn run(session: &Session, command: AskCommand) -> Result<(), Failure> 
         }
         AskCommand::Send { case, words, needed, applicant, in_order, dry_run } => {
             let mut requests = requests(&words, applicant)?;
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             if dry_run {
                 return check(session, &case_id, requests).await;
             }
@@ -121,14 +121,14 @@ pub async fn run(session: &Session, command: AskCommand) -> Result<(), Failure> 
         }
         AskCommand::Again { case, number, next_page } => {
             let request = v1::KindRequest { again: number, next_page, ..Default::default() };
-            ask(session, cases::by_id(session, case).await?, vec![request], false).await?;
+            ask(session, cases::resolve_case_id(session, case).await?, vec![request], false).await?;
         }
         AskCommand::List { case } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             output::print(format, &session.call(v1::ListKindRequestsRequest { read, case_id }).await?, list);
         }
         AskCommand::Show { case, number, letter, file, out } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let response = session.call(v1::GetAnswerRequest { read, case_id, number, letter }).await?;
             let Some(place) = file else {
                 output::print(format, &response, answer);
@@ -142,16 +142,16 @@ pub async fn run(session: &Session, command: AskCommand) -> Result<(), Failure> 
             } else if file.content.is_empty() {
                 return Err(Failure::Usage(format!(
                     "--file {place}: it was not kept: {}",
-                    plain(&file.fault)
+                    sanitize(&file.fault)
                 )));
             }
             let sha256 = Sha256::digest(&file.content);
             bodies::show(format, file, |file| &mut file.content, &sha256, out)?;
         }
         AskCommand::Payment { case, number, uin, out } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let request = v1::PrintPaymentDocumentRequest { meta: session.meta(), case_id, number, uin };
-            out.give(session, session.call(request).await?, |response| &mut response.sheet)?;
+            out.write(session, session.call(request).await?, |response| &mut response.sheet)?;
         }
     }
     Ok(())
@@ -185,8 +185,8 @@ async fn check(session: &Session, case_id: &str, requests: Vec<v1::KindRequest>)
         let checked = session.call(request).await?;
         good &= checked.faults.is_empty();
         output::print(session.format, &checked, |checked| {
-            let faults = checked.faults.iter().map(|(name, fault)| (name.as_str(), plain(fault)));
-            format!("{kind}\n{}{}", rows(&checked.fields), facts(faults))
+            let faults = checked.faults.iter().map(|(name, fault)| (name.as_str(), sanitize(fault)));
+            format!("{kind}\n{}{}", rows(&checked.fields), key_values(faults))
         });
     }
     if good { Ok(()) } else { Err(Failure::Broken("a request cannot be sent as it is".to_owned())) }
@@ -208,13 +208,13 @@ async fn ask(
 }
 
 /// Replaces control characters with spaces, so that text from an authority cannot manipulate the terminal.
-fn plain(text: &str) -> String {
+fn sanitize(text: &str) -> String {
     text.replace(char::is_control, " ")
 }
 
 fn rows(rows: &[v1::AnswerRow]) -> String {
-    let labels: Vec<_> = rows.iter().map(|row| plain(&row.label)).collect();
-    facts(labels.iter().zip(rows).map(|(label, row)| (label.as_str(), plain(&row.value))))
+    let labels: Vec<_> = rows.iter().map(|row| sanitize(&row.label)).collect();
+    key_values(labels.iter().zip(rows).map(|(label, row)| (label.as_str(), sanitize(&row.value))))
 }
 
 fn kinds(response: &v1::ListDataKindsResponse) -> String {
@@ -230,16 +230,16 @@ fn kinds(response: &v1::ListDataKindsResponse) -> String {
 
 fn proposals(response: &v1::ProposeRequestsResponse) -> String {
     let all = response.proposals.iter().map(|one| {
-        let stands = match (one.asked, one.ready) {
+        let status = match (one.asked, one.ready) {
             (0, true) => "ready".to_owned(),
             (0, false) => "needs fields".to_owned(),
             (number, _) => format!("asked: {number}"),
         };
         let values: Vec<_> = one.values.iter().map(|(name, value)| format!("{name}={value}")).collect();
         let kind = one.kind.as_ref().map(|kind| kind.code.clone()).unwrap_or_default();
-        [kind, one.applicant.to_string(), stands, one.reason.clone(), values.join("\n")]
+        [kind, one.applicant.to_string(), status, one.reason.clone(), values.join("\n")]
     });
-    let by_hand = facts(response.by_hand.iter().map(|name| ("to be asked by hand", name.clone())));
+    let by_hand = key_values(response.by_hand.iter().map(|name| ("to be asked by hand", name.clone())));
     format!("{}\n{by_hand}", table(["KIND", "APPLICANT", "STANDS", "NEEDED", "FILLED IN"], all))
         .trim_end()
         .to_owned()
@@ -251,8 +251,8 @@ fn list(response: &v1::ListKindRequestsResponse) -> String {
             format!("{}{}", if one.letter { "letter " } else { "" }, one.number),
             one.kind.clone(),
             format!("{} {}", one.state, one.held),
-            moment(one.ended_at.as_ref().or(one.asked_at.as_ref())),
-            plain(&one.summary),
+            timestamp(one.ended_at.as_ref().or(one.asked_at.as_ref())),
+            sanitize(&one.summary),
         ]
     });
     table(["REQUEST", "KIND", "STATE", "SINCE", "TOLD"], all)
@@ -261,55 +261,67 @@ fn list(response: &v1::ListKindRequestsResponse) -> String {
 fn answer(response: &v1::GetAnswerResponse) -> String {
     let (request, answer) =
         (response.request.clone().unwrap_or_default(), response.answer.clone().unwrap_or_default());
-    let said = |is: bool, words: &str| if is { words.to_owned() } else { String::new() };
+    let note_if = |is: bool, words: &str| if is { words.to_owned() } else { String::new() };
     let mut parts = vec![
-        facts([
+        key_values([
             ("kind", format!("{} ({})", request.kind, request.title)),
             ("state", format!("{} {}", request.state, request.held)),
             ("outcome", answer.outcome.clone()),
-            ("told", plain(if answer.summary.is_empty() { &request.summary } else { &answer.summary })),
-            ("signed by", plain(&answer.signed_by)),
-            ("test", said(answer.test, "it answers a test message")),
-            ("more", said(answer.more, "there is a next page")),
-            ("cut", said(answer.cut || answer.left_out > 0, "only the message itself has all of it")),
-            ("forgotten", said(response.forgotten, "its year is over")),
+            ("told", sanitize(if answer.summary.is_empty() { &request.summary } else { &answer.summary })),
+            ("signed by", sanitize(&answer.signed_by)),
+            ("test", note_if(answer.test, "it answers a test message")),
+            ("more", note_if(answer.more, "there is a next page")),
+            ("cut", note_if(answer.cut || answer.left_out > 0, "only the message itself has all of it")),
+            ("forgotten", note_if(response.forgotten, "its year is over")),
         ]),
         rows(&response.asked),
     ];
     parts.extend(
-        answer.sections.iter().map(|section| format!("{}\n{}", plain(&section.title), rows(&section.rows))),
+        answer
+            .sections
+            .iter()
+            .map(|section| format!("{}\n{}", sanitize(&section.title), rows(&section.rows))),
     );
     let parties = |payer: &Option<v1::StatePayer>, payee: &Option<v1::StatePayee>| {
         let (payer, payee) = (payer.clone().unwrap_or_default(), payee.clone().unwrap_or_default());
         (
-            plain(&format!("{} {}", payer.name, payer.id)),
-            plain(&format!("{} {} {}", payee.name, payee.inn, payee.account)),
+            sanitize(&format!("{} {}", payer.name, payer.id)),
+            sanitize(&format!("{} {} {}", payee.name, payee.inn, payee.account)),
         )
     };
     parts.extend(answer.charges.iter().map(|one| {
         let (payer, payee) = parties(&one.payer, &one.payee);
-        facts([
-            ("charge", plain(&format!("{} of {}, {}", one.uin, one.date, one.standing))),
+        key_values([
+            ("charge", sanitize(&format!("{} of {}, {}", one.uin, one.date, one.standing))),
             ("amount", format!("{}, to pay {}", roubles(one.amount), roubles(one.to_pay))),
-            ("purpose", plain(&one.purpose)),
+            ("purpose", sanitize(&one.purpose)),
             ("payer", payer),
             ("payee", payee),
         ])
     }));
     parts.extend(answer.payments.iter().map(|one| {
         let (payer, payee) = parties(&one.payer, &one.payee);
-        facts([
-            ("payment", plain(&format!("{} of {}{}", one.id, one.date, said(one.annulled, ", annulled")))),
-            ("charge", plain(&one.uin)),
+        key_values([
+            (
+                "payment",
+                sanitize(&format!("{} of {}{}", one.id, one.date, note_if(one.annulled, ", annulled"))),
+            ),
+            ("charge", sanitize(&one.uin)),
             ("amount", roubles(one.amount)),
-            ("purpose", plain(&one.purpose)),
+            ("purpose", sanitize(&one.purpose)),
             ("payer", payer),
             ("payee", payee),
         ])
     }));
     if !response.files.is_empty() {
         let files = response.files.iter().zip(1..).map(|(one, place): (_, u32)| {
-            [place.to_string(), one.role.clone(), plain(&one.name), one.size.to_string(), plain(&one.fault)]
+            [
+                place.to_string(),
+                one.role.clone(),
+                sanitize(&one.name),
+                one.size.to_string(),
+                sanitize(&one.fault),
+            ]
         });
         parts.push(table(["FILE", "IS", "NAME", "BYTES", "FAULT"], files));
     }

@@ -4,7 +4,7 @@ use super::{
     Failure, Session,
     edit::{self, SeenArgs},
     lookalike,
-    output::{self, facts, hindered, table},
+    output::{self, conflict_warning, key_values, table},
 };
 use clap::{Args, Subcommand};
 use okno_client::v1::{
@@ -66,19 +66,19 @@ pub struct OfficeArgs {
 
 impl OfficeArgs {
     /// Applies the given options to the office's current entry `before`, or to a new entry if that is `None`.
-    fn over(&self, before: Option<Office>) -> Result<Office, Failure> {
+    fn apply_to(&self, before: Option<Office>) -> Result<Office, Failure> {
         let is_new = before.is_none();
         if is_new && self.name.is_none() {
             return Err(Failure::Usage(format!("--name is missing: {} is a new office", self.code)));
         }
         let mut office = before.unwrap_or_else(|| Office { code: self.code.clone(), ..Office::default() });
-        for (given, place) in [
+        for (given, field) in [
             (&self.name, &mut office.name),
             (&self.address, &mut office.address),
             (&self.region, &mut office.region),
         ] {
             if let Some(given) = given {
-                place.clone_from(given);
+                field.clone_from(given);
             }
         }
         // The zone and the offset depend on each other, so setting either one resets the other.
@@ -176,26 +176,27 @@ async fn office(session: &Session, command: OfficeCommand) -> Result<(), Failure
                     Ok(found) => (found.office, found.version),
                     Err(version) => (None, version),
                 };
-                let office = Some(args.over(before)?);
+                let office = Some(args.apply_to(before)?);
                 session.call(PutOfficeRequest { meta: meta(version), office }).await
             });
             output::print(session.format, &response.await?, |r| {
-                version(r.version) + &hindered(r.hindered_bookings, &args.code)
+                version(r.version) + &conflict_warning(r.hindered_bookings, &args.code)
             });
         }
         OfficeCommand::Remove { code } => {
-            session.ask(&format!("Office {code} leaves the directory, with its address and settings."))?;
+            session
+                .confirm(&format!("Office {code} leaves the directory, with its address and settings."))?;
             let request = RemoveOfficeRequest { meta: session.meta(), code: code.clone() };
             let response = session.call(request).await?;
             output::print(session.format, &response, |r| {
-                version(r.version) + &hindered(r.hindered_bookings, &code)
+                version(r.version) + &conflict_warning(r.hindered_bookings, &code)
             });
         }
         OfficeCommand::Show { code: Some(code) } => {
             let response = session.call(GetOfficeRequest { read: session.read(), code }).await?;
             output::print(session.format, &response, |r| {
                 let office = r.office.clone().unwrap_or_default();
-                let text = facts([
+                let text = key_values([
                     ("code", office.code),
                     ("name", office.name),
                     ("address", office.address),
@@ -241,7 +242,7 @@ async fn window(session: &Session, command: WindowCommand) -> Result<(), Failure
                 session.call(PutWindowRequest { meta: meta(found.version), window: Some(window) }).await
             });
             output::print(session.format, &response.await?, |r| {
-                version(r.version) + &hindered(r.hindered_bookings, &args.office)
+                version(r.version) + &conflict_warning(r.hindered_bookings, &args.office)
             });
         }
         WindowCommand::Show { office } => {
@@ -249,11 +250,11 @@ async fn window(session: &Session, command: WindowCommand) -> Result<(), Failure
             output::print(session.format, &response, |r| windows(&r.windows));
         }
         WindowCommand::Remove { office, number } => {
-            session.ask(&format!("Window {number} of {office} leaves the directory."))?;
+            session.confirm(&format!("Window {number} of {office} leaves the directory."))?;
             let request = RemoveWindowRequest { meta: session.meta(), office: office.clone(), number };
             let response = session.call(request).await?;
             output::print(session.format, &response, |r| {
-                version(r.version) + &hindered(r.hindered_bookings, &office)
+                version(r.version) + &conflict_warning(r.hindered_bookings, &office)
             });
         }
     }
@@ -267,8 +268,9 @@ async fn person(session: &Session, command: PersonCommand) -> Result<(), Failure
             output::print(session.format, &response, |r| version(r.version));
         }
         PersonCommand::Remove { id } => {
-            session
-                .ask(&format!("{id} leaves the directory; the account is closed and its sessions end."))?;
+            session.confirm(&format!(
+                "{id} leaves the directory; the account is closed and its sessions end."
+            ))?;
             let response = session.call(RemovePersonRequest { meta: session.meta(), person_id: id }).await?;
             output::print(session.format, &response, |r| version(r.version));
         }
@@ -307,9 +309,9 @@ pub async fn put_person(
             ..OfficePerson::default()
         };
         let mut person = before.unwrap_or_else(new);
-        for (given, place) in [(&args.name, &mut person.name), (&args.role, &mut person.role)] {
+        for (given, field) in [(&args.name, &mut person.name), (&args.role, &mut person.role)] {
             if let Some(given) = given {
-                place.clone_from(given);
+                field.clone_from(given);
             }
         }
         person.offices = edit::list(args.offices.clone(), person.offices);

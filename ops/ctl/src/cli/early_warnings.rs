@@ -5,7 +5,7 @@ use okno_client::v1;
 use std::fmt::Write;
 
 #[derive(Debug, clap::Args)]
-pub struct SignsArgs {
+pub struct EarlyWarningArgs {
     /// Show warnings for this office only; defaults to all offices that you may see
     #[arg(long)]
     office: Option<String>,
@@ -14,15 +14,15 @@ pub struct SignsArgs {
     cases: bool,
 }
 
-pub async fn run(session: &Session, args: SignsArgs) -> Result<(), Failure> {
+pub async fn run(session: &Session, args: EarlyWarningArgs) -> Result<(), Failure> {
     let request =
         v1::ListSignsRequest { read: session.read(), office: args.office.unwrap_or_default(), fresh: true };
     output::print(session.format, &session.call(request).await?, |found| {
         let mut text = String::new();
-        for sign in &found.signs {
-            let office = if sign.office.is_empty() { "all offices" } else { &sign.office };
-            let _ = writeln!(text, "{office}: {}\n  {}", sign.title, sign.grounds);
-            for case in sign.cases.iter().filter(|_| args.cases) {
+        for warning in &found.signs {
+            let office = if warning.office.is_empty() { "all offices" } else { &warning.office };
+            let _ = writeln!(text, "{office}: {}\n  {}", warning.title, warning.grounds);
+            for case in warning.cases.iter().filter(|_| args.cases) {
                 let _ = writeln!(
                     text,
                     "    {}  {}  {:<11}  {}",

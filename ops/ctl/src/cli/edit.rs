@@ -9,7 +9,7 @@ use clap::Args;
 use okno_client::{Call, v1::RequestMeta};
 
 /// The maximum number of attempts when concurrent changes conflict with an edit.
-const TRIES: usize = 8;
+const ATTEMPTS_MAX: usize = 8;
 
 #[derive(Debug, Clone, Copy, Default, Args)]
 pub struct SeenArgs {
@@ -28,8 +28,8 @@ pub async fn edit<T>(
     let meta = |read: u64| session.meta_seen(seen.seen_version.unwrap_or(read));
     // Do not retry if the user gave a version, since they want to see the conflict, or a request id, since a
     // repeated request must not change.
-    let tries = if seen.seen_version.is_some() || session.repeats() { 1 } else { TRIES };
-    for _ in 1..tries {
+    let attempts = if seen.seen_version.is_some() || session.is_retry() { 1 } else { ATTEMPTS_MAX };
+    for _ in 1..attempts {
         match put(&meta).await {
             Err(Failure::Call(error)) if error.reason() == "ENTRY_CHANGED" => {}
             done => return done,

@@ -3,7 +3,7 @@
 
 use super::{
     Failure, Session, bodies, cases,
-    output::{self, moment, table},
+    output::{self, table, timestamp},
 };
 use bytes::Bytes;
 use clap::Subcommand;
@@ -52,24 +52,24 @@ pub async fn run(session: &Session, command: ExchangeCommand) -> Result<(), Fail
     match command {
         ExchangeCommand::Ask { case, code, bodies } => {
             let bodies = bodies.iter().map(|text| body_of(text)).collect::<Result<_, _>>()?;
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let response =
                 session.call(AskChannelsRequest { meta: session.meta(), case_id, code, bodies }).await?;
             output::print(session.format, &response, |r| format!("ask {}; case is {}", r.asking, r.state));
         }
         ExchangeCommand::GiveUp { case, ask } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let response =
                 session.call(GiveUpAskRequest { meta: session.meta(), case_id, asking: ask }).await?;
             output::print(session.format, &response, |r| format!("given up; case is {}", r.state));
         }
         ExchangeCommand::Exchanges { case } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let response = session.call(ListExchangesRequest { case_id, read: session.read() }).await?;
             output::print(session.format, &response, exchanges);
         }
         ExchangeCommand::Message { case, body, out } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let request = ListExchangesRequest { case_id: case_id.clone(), read: session.read() };
             let found = references(&session.call(request).await?).into_iter().find(|one| name(one) == body);
             let body = found.unwrap_or_else(|| unlisted(&body));
@@ -116,7 +116,7 @@ fn exchanges(response: &ListExchangesResponse) -> String {
             ask.number.to_string(),
             ask.code.clone(),
             ask.state.clone(),
-            moment(ask.asked_at.as_ref()),
+            timestamp(ask.asked_at.as_ref()),
             requests.join(","),
         ]
     });
@@ -126,7 +126,7 @@ fn exchanges(response: &ListExchangesResponse) -> String {
             one.channel.clone(),
             one.kind.clone(),
             one.state.clone(),
-            moment(one.state_since.as_ref()),
+            timestamp(one.state_since.as_ref()),
             named(&one.sent),
             named(&one.received),
             format!("{}{}", one.reason, one.progress),
@@ -138,7 +138,7 @@ fn exchanges(response: &ListExchangesResponse) -> String {
             letter.channel.clone(),
             letter.kind.clone(),
             letter.subject.clone(),
-            moment(letter.received_at.as_ref()),
+            timestamp(letter.received_at.as_ref()),
             named(&letter.body),
         ]
     });

@@ -5,14 +5,14 @@ use futures::future::join_all;
 use okno_client::{Call, CallError, CallOptions};
 
 /// One endpoint's response or error.
-pub struct Said<R> {
+pub struct EndpointReply<R> {
     pub index: usize,
     pub endpoint: String,
     pub answer: Result<R, CallError>,
 }
 
 /// Sends the request concurrently to every endpoint, or only to that of `--node`, without retries.
-pub async fn ask<C: Call>(session: &Session, request: C) -> Vec<Said<C::Response>> {
+pub async fn call_all<C: Call>(session: &Session, request: C) -> Vec<EndpointReply<C::Response>> {
     let endpoints: Vec<String> = session.client.endpoints().map(str::to_owned).collect();
     let wanted: Vec<usize> = match session.endpoint() {
         Some(endpoint) => vec![endpoint],
@@ -26,7 +26,7 @@ pub async fn ask<C: Call>(session: &Session, request: C) -> Vec<Said<C::Response
     wanted
         .into_iter()
         .zip(answers)
-        .map(|(index, answer)| Said {
+        .map(|(index, answer)| EndpointReply {
             index,
             endpoint: endpoints[index].clone(),
             answer: answer.map(|answer| answer.response),

@@ -2,7 +2,7 @@
 
 use super::{
     Failure, Session,
-    output::{self, facts, table},
+    output::{self, key_values, table},
 };
 use clap::Subcommand;
 use okno_client::{CallOptions, v1};
@@ -56,23 +56,23 @@ pub enum FileCommand {
     Status,
 }
 
-pub fn of_path(path: &Path) -> impl Fn(io::Error) -> Failure {
+pub fn path_error(path: &Path) -> impl Fn(io::Error) -> Failure {
     move |error| Failure::Usage(format!("{}: {error}", path.display()))
 }
 
 /// Uploads the file at `path`, using its file name as the upload's name.
 pub async fn upload(session: &Session, office: &str, path: &Path) -> Result<v1::FileRef, Failure> {
-    let (mut file, mut hash) = (File::open(path).map_err(of_path(path))?, Sha256::new());
-    if !file.metadata().map_err(of_path(path))?.is_file() {
+    let (mut file, mut hash) = (File::open(path).map_err(path_error(path))?, Sha256::new());
+    if !file.metadata().map_err(path_error(path))?.is_file() {
         return Err(Failure::Usage(format!("{}: expected a plain file", path.display())));
     }
-    let size = io::copy(&mut file, &mut hash).map_err(of_path(path))?;
+    let size = io::copy(&mut file, &mut hash).map_err(path_error(path))?;
     let (id, name) = (hex::encode(hash.finalize()), path.file_name().unwrap_or_default().to_string_lossy());
     let upload = v1::Upload { id: id.clone(), office: office.into(), size, name: name.into() };
     Ok(session.client.upload_from(upload, &id, file, |_| {}).await?)
 }
 
-fn described(file: &v1::FileRef) -> Vec<(&'static str, String)> {
+fn describe(file: &v1::FileRef) -> Vec<(&'static str, String)> {
     vec![
         ("id", file.id.clone()),
         ("type", file.media_type.clone()),
@@ -85,7 +85,7 @@ pub async fn run(session: &Session, command: FileCommand) -> Result<(), Failure>
     match command {
         FileCommand::Put { file, office } => {
             let file = upload(session, &office, &file).await?;
-            output::print(session.format, &file, |file| facts(described(file)));
+            output::print(session.format, &file, |file| key_values(describe(file)));
         }
         FileCommand::Get { id, out } => {
             let request = v1::GetFileContentRequest { id, read: session.read(), ..Default::default() };
@@ -97,7 +97,7 @@ pub async fn run(session: &Session, command: FileCommand) -> Result<(), Failure>
                 .create_new(true)
                 .mode(0o600)
                 .open(&out)
-                .map_err(of_path(&out))?;
+                .map_err(path_error(&out))?;
             save(content, to, &out).await.inspect_err(|_| drop(std::fs::remove_file(&out)))?;
             output::print(session.format, &file, |file| format!("{}: {} bytes", out.display(), file.size));
         }
@@ -106,20 +106,20 @@ pub async fn run(session: &Session, command: FileCommand) -> Result<(), Failure>
             let mut response = session.call(request).await?;
             let jpeg = std::mem::take(&mut response.jpeg);
             let to = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&out);
-            to.and_then(|mut to| to.write_all(&jpeg)).map_err(of_path(&out))?;
+            to.and_then(|mut to| to.write_all(&jpeg)).map_err(path_error(&out))?;
             output::print(session.format, &response, |_| format!("{}: {} bytes", out.display(), jpeg.len()));
         }
         FileCommand::Show { id } => {
             let response =
                 session.call(v1::GetFileRequest { id, read: session.read(), carried: None }).await?;
             output::print(session.format, &response, |response| {
-                let mut rows = response.file.as_ref().map(described).unwrap_or_default();
+                let mut rows = response.file.as_ref().map(describe).unwrap_or_default();
                 let kept = match &response.goes_at {
-                    Some(at) => format!("until {}, unless something names it", output::moment(Some(at))),
+                    Some(at) => format!("until {}, unless something names it", output::timestamp(Some(at))),
                     None => "while something names it".to_owned(),
                 };
                 rows.push(("kept", kept));
-                facts(rows)
+                key_values(rows)
             });
         }
         FileCommand::Status => return status(session).await,
@@ -131,43 +131,43 @@ pub async fn save(mut content: okno_client::FileContent, mut to: File, path: &Pa
     let mut hash = Sha256::new();
     while let Some(piece) = content.next().await? {
         hash.update(&piece.data);
-        to.write_all(&piece.data).map_err(of_path(path))?;
+        to.write_all(&piece.data).map_err(path_error(path))?;
     }
     if hex::encode(hash.finalize()) != content.file().id {
         return Err(Failure::Broken("the bytes are not those of their SHA-256".to_owned()));
     }
-    to.sync_all().map_err(of_path(path))
+    to.sync_all().map_err(path_error(path))
 }
 
 async fn status(session: &Session) -> Result<(), Failure> {
-    let asked =
+    let endpoints =
         (0..session.client.endpoints().len()).filter(|at| session.endpoint().is_none_or(|one| one == *at));
-    let answers = asked.map(|endpoint| async move {
+    let answers = endpoints.map(|endpoint| async move {
         let options = CallOptions { endpoint: Some(endpoint), once: true, ..CallOptions::default() };
         (endpoint, session.client.call_with(v1::GetFilesStatusRequest {}, options).await)
     });
-    let (mut nodes, mut wrong, mut silent) = (Vec::new(), Vec::new(), None);
+    let (mut nodes, mut problems, mut last_error) = (Vec::new(), Vec::new(), None);
     for (endpoint, answer) in futures::future::join_all(answers).await {
         match answer {
             Ok(answer) => nodes.push(answer.response),
             Err(error) => {
-                wrong.push(format!(
+                problems.push(format!(
                     "{}: {error}",
                     session.client.endpoints().nth(endpoint).unwrap_or_default()
                 ));
-                silent = Some(error);
+                last_error = Some(error);
             }
         }
     }
-    if let Some(error) = silent.filter(|_| nodes.is_empty()) {
+    if let Some(error) = last_error.filter(|_| nodes.is_empty()) {
         return Err(error.into());
     }
     for node in &nodes {
         output::print_line(session.format, node, |_| None);
         if !node.closed.is_empty() {
-            wrong.push(format!("node {} keeps no files: {}", node.served_by, node.closed));
+            problems.push(format!("node {} keeps no files: {}", node.served_by, node.closed));
         }
-        wrong.extend(
+        problems.extend(
             node.lost_ids.iter().map(|id| format!("node {} finds no sound copy of {id}", node.served_by)),
         );
     }
@@ -184,5 +184,5 @@ async fn status(session: &Session) -> Result<(), Failure> {
             rows,
         ));
     }
-    if wrong.is_empty() { Ok(()) } else { Err(Failure::Broken(wrong.join("\n"))) }
+    if problems.is_empty() { Ok(()) } else { Err(Failure::Broken(problems.join("\n"))) }
 }

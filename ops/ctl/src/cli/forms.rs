@@ -2,7 +2,7 @@
 
 use super::{
     Failure, Session, cases, files,
-    output::{self, moment, table},
+    output::{self, table, timestamp},
 };
 use clap::{Args, Subcommand};
 use okno_client::v1::{self, copy_original::Of};
@@ -17,7 +17,7 @@ use std::{
 const TEMPLATE_BYTES_MAX: u64 = 128 * 1024;
 
 #[derive(Debug, Args)]
-pub struct Which {
+pub struct TemplateArgs {
     /// Code of the form, as listed by `form list`
     form: String,
     /// For the application form: the service that the template is specific to
@@ -26,7 +26,7 @@ pub struct Which {
 }
 
 #[derive(Debug, Args)]
-pub struct Out {
+pub struct OutputArgs {
     /// Write the output to this new file instead of the terminal
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
@@ -63,16 +63,16 @@ pub enum FormCommand {
     /// List the forms and their current versions
     List,
     /// List the versions of a template
-    Versions(Which),
+    Versions(TemplateArgs),
     /// Show the text of a template
     Show {
         #[command(flatten)]
-        which: Which,
+        which: TemplateArgs,
         /// Version to show instead of the current one; 0 is the built-in template
         #[arg(long = "number", value_name = "VERSION")]
         number: Option<u32>,
         #[command(flatten)]
-        out: Out,
+        out: OutputArgs,
     },
     /// Render a template file with sample data, without storing it
     Preview {
@@ -80,19 +80,19 @@ pub enum FormCommand {
         form: String,
         file: PathBuf,
         #[command(flatten)]
-        out: Out,
+        out: OutputArgs,
     },
     /// Store a new version of a template, effective immediately
     Put {
         #[command(flatten)]
-        which: Which,
+        which: TemplateArgs,
         file: PathBuf,
         /// Description of the change
         #[arg(long, default_value = "", hide_default_value = true)]
         note: String,
     },
     /// Revert to the built-in template; earlier versions remain readable
-    Reset(Which),
+    Reset(TemplateArgs),
     /// Render a form for a case and store the sheet with the case
     Print {
         /// Case id, or the case number on the receipt
@@ -105,7 +105,7 @@ pub enum FormCommand {
         #[command(flatten)]
         original: Original,
         #[command(flatten)]
-        out: Out,
+        out: OutputArgs,
     },
     /// List the sheets printed for a case
     Prints {
@@ -117,7 +117,7 @@ pub enum FormCommand {
         /// Id of the sheet's file, as listed by `form prints`
         file: String,
         #[command(flatten)]
-        out: Out,
+        out: OutputArgs,
     },
     /// Attach the scan of the signed paper to a printed sheet
     Signed {
@@ -133,7 +133,7 @@ pub enum FormCommand {
 impl FormCommand {
     /// Returns true if the command works on a case, so that it needs an officer's identity instead of an
     /// administrator's.
-    pub fn is_of_case(&self) -> bool {
+    pub fn is_for_case(&self) -> bool {
         matches!(self, Self::Print { .. } | Self::Prints { .. } | Self::Again { .. } | Self::Signed { .. })
     }
 }
@@ -144,50 +144,51 @@ pub async fn run(session: &Session, command: FormCommand) -> Result<(), Failure>
         FormCommand::List => {
             output::print(format, &session.call(v1::ListFormsRequest { read }).await?, forms)
         }
-        FormCommand::Versions(Which { form, service }) => {
+        FormCommand::Versions(TemplateArgs { form, service }) => {
             let response = session.call(v1::GetFormRequest { read, form, service, version: None }).await?;
             output::print(format, &response, versions);
         }
-        FormCommand::Show { which: Which { form, service }, number, out } => {
+        FormCommand::Show { which: TemplateArgs { form, service }, number, out } => {
             let response = session.call(v1::GetFormRequest { read, form, service, version: number }).await?;
-            out.give(session, response, |response| &mut response.template)?;
+            out.write(session, response, |response| &mut response.template)?;
         }
         FormCommand::Preview { form, file, out } => {
-            let response = session.call(v1::PreviewFormRequest { form, template: saved(&file)? }).await?;
-            out.give(session, response, |response| &mut response.sheet)?;
+            let response =
+                session.call(v1::PreviewFormRequest { form, template: read_template(&file)? }).await?;
+            out.write(session, response, |response| &mut response.sheet)?;
         }
-        FormCommand::Put { which: Which { form, service }, file, note } => {
+        FormCommand::Put { which: TemplateArgs { form, service }, file, note } => {
             let request =
-                v1::PutFormRequest { meta, form, service, template: saved(&file)?, note, seen: None };
+                v1::PutFormRequest { meta, form, service, template: read_template(&file)?, note, seen: None };
             output::print(format, &session.call(request).await?, |r| {
                 format!("version {} is in force", r.version)
             });
         }
-        FormCommand::Reset(Which { form, service }) => {
+        FormCommand::Reset(TemplateArgs { form, service }) => {
             let back = if service.is_empty() { "shipped template" } else { "application of all services" };
             let response = session.call(v1::ResetFormRequest { meta, form, service }).await?;
             output::print(format, &response, |_| format!("the {back} is in force"));
         }
         FormCommand::Print { case, form, note, original, out } => {
-            let (case_id, original) = (cases::by_id(session, case).await?, original.told());
+            let (case_id, original) = (cases::resolve_case_id(session, case).await?, original.into_proto());
             let request = v1::PrintCaseFormRequest { meta, case_id, form, note, once: false, original };
             let response = session.call(request).await?;
             if !response.not_kept.is_empty() {
                 eprintln!("oknoctl: warning: the sheet is not kept with the case: {}", response.not_kept);
             }
-            out.give(session, response, |response| &mut response.sheet)?;
+            out.write(session, response, |response| &mut response.sheet)?;
         }
         FormCommand::Prints { case } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             output::print(format, &session.call(v1::ListPrintsRequest { read, case_id }).await?, prints);
         }
         FormCommand::Again { file, out } => {
-            out.give(session, session.call(v1::GetSheetRequest { read, file }).await?, |response| {
+            out.write(session, session.call(v1::GetSheetRequest { read, file }).await?, |response| {
                 &mut response.sheet
             })?;
         }
         FormCommand::Signed { case, print, file } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let case = session.call(v1::GetCaseRequest { read, case_id: case_id.clone() }).await?.case;
             let scan = files::upload(session, &case.unwrap_or_default().office, &file).await?;
             let file = Some(v1::NamedFile { id: scan.id, name: scan.name });
@@ -199,7 +200,7 @@ pub async fn run(session: &Session, command: FormCommand) -> Result<(), Failure>
 }
 
 impl Original {
-    fn told(self) -> Option<v1::CopyOriginal> {
+    fn into_proto(self) -> Option<v1::CopyOriginal> {
         let of = self
             .document
             .map(Of::Document)
@@ -215,8 +216,8 @@ impl Original {
     }
 }
 
-impl Out {
-    pub(super) fn give<M: Message + Name>(
+impl OutputArgs {
+    pub(super) fn write<M: Message + Name>(
         self,
         session: &Session,
         mut response: M,
@@ -224,36 +225,37 @@ impl Out {
     ) -> Result<(), Failure> {
         let Some(path) = self.out else {
             // Strip control characters, which could manipulate the terminal.
-            let shown =
-                text(&mut response).replace(|sign: char| sign.is_control() && !"\n\t".contains(sign), "");
-            output::print(session.format, &response, |_| shown.trim_end().to_owned());
+            let sanitized =
+                text(&mut response).replace(|ch: char| ch.is_control() && !"\n\t".contains(ch), "");
+            output::print(session.format, &response, |_| sanitized.trim_end().to_owned());
             return Ok(());
         };
         let text = std::mem::take(text(&mut response));
         // Make the file readable by its owner only, because it may contain personal data.
         let file = std::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path);
-        file.and_then(|mut file| file.write_all(text.as_bytes())).map_err(|error| unusable(&path, &error))?;
+        file.and_then(|mut file| file.write_all(text.as_bytes()))
+            .map_err(|error| path_error(&path, &error))?;
         output::print(session.format, &response, |_| format!("{}: {} bytes", path.display(), text.len()));
         Ok(())
     }
 }
 
-fn unusable(path: &Path, why: &dyn std::fmt::Display) -> Failure {
+fn path_error(path: &Path, why: &dyn std::fmt::Display) -> Failure {
     Failure::Usage(format!("{}: {why}", path.display()))
 }
 
 /// Reads a template's raw bytes. The node detects the encoding, so that all clients behave the same.
-fn saved(path: &Path) -> Result<bytes::Bytes, Failure> {
+fn read_template(path: &Path) -> Result<bytes::Bytes, Failure> {
     let mut bytes = Vec::new();
     let read =
         std::fs::File::open(path).and_then(|file| file.take(TEMPLATE_BYTES_MAX + 1).read_to_end(&mut bytes));
-    if read.map_err(|error| unusable(path, &error))? as u64 > TEMPLATE_BYTES_MAX {
-        return Err(unusable(path, &"too large for a template"));
+    if read.map_err(|error| path_error(path, &error))? as u64 > TEMPLATE_BYTES_MAX {
+        return Err(path_error(path, &"too large for a template"));
     }
     Ok(bytes.into())
 }
 
-fn who(actor: Option<&v1::Actor>) -> String {
+fn actor_id(actor: Option<&v1::Actor>) -> String {
     actor.map(|actor| actor.id.clone()).unwrap_or_default()
 }
 
@@ -274,7 +276,7 @@ fn forms(response: &v1::ListFormsResponse) -> String {
 fn versions(response: &v1::GetFormResponse) -> String {
     let rows = response.versions.iter().map(|version| {
         let note = if version.reset { "(taken back)".to_owned() } else { version.note.clone() };
-        [version.number.to_string(), moment(version.at.as_ref()), who(version.by.as_ref()), note]
+        [version.number.to_string(), timestamp(version.at.as_ref()), actor_id(version.by.as_ref()), note]
     });
     table(["VERSION", "SINCE", "BY", "NOTE"], rows)
 }
@@ -285,8 +287,8 @@ fn prints(response: &v1::ListPrintsResponse) -> String {
             print.number.to_string(),
             print.form.clone(),
             print.version.to_string(),
-            moment(print.at.as_ref()),
-            who(print.by.as_ref()),
+            timestamp(print.at.as_ref()),
+            actor_id(print.by.as_ref()),
             print.signed.len().to_string(),
             print.file.as_ref().map(|file| file.id.clone()).unwrap_or_default(),
         ]

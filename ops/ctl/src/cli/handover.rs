@@ -3,7 +3,7 @@
 
 use super::{
     Failure, Session, cases,
-    output::{self, facts, moment, plain, table},
+    output::{self, enum_name, key_values, table, timestamp},
 };
 use clap::Subcommand;
 use okno_client::v1::{
@@ -139,7 +139,7 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
     // Every command responds with the register's resulting state, so one macro calls and prints.
     macro_rules! told {
         ($request:expr) => {
-            output::print(format, &session.call($request).await?, |r| shown(r.transfer.as_ref()))
+            output::print(format, &session.call($request).await?, |r| details(r.transfer.as_ref()))
         };
     }
     match command {
@@ -174,7 +174,8 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
             told!(v1::PrintTransferRequest { meta, transfer_id: transfer })
         }
         TransferCommand::HandOver { transfer, given_by, taken_by } => {
-            session.ask(&format!("Register {transfer} is marked as handed over; this cannot be undone."))?;
+            session
+                .confirm(&format!("Register {transfer} is marked as handed over; this cannot be undone."))?;
             told!(v1::HandOverTransferRequest { meta, transfer_id: transfer, given_by, taken_by });
         }
         TransferCommand::Attach { transfer, file, name } => {
@@ -199,14 +200,14 @@ pub async fn transfer(session: &Session, command: TransferCommand) -> Result<(),
         TransferCommand::List { office, unfinished, limit } => {
             let request =
                 v1::ListTransfersRequest { read, office, unfinished, page_size: 100, ..Default::default() };
-            output::print(format, &every_page!(session, request, transfers, at_most limit), listed);
+            output::print(format, &every_page!(session, request, transfers, at_most limit), transfers_table);
         }
         TransferCommand::Set { case } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             output::print(format, &session.call(v1::GetDocumentSetRequest { read, case_id }).await?, set);
         }
         TransferCommand::Send { case, ask, reason } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let response = session.call(v1::SendDocumentSetRequest { meta, case_id, ask, reason }).await?;
             output::print(format, &response, |r| format!("sent as ask {}", r.asking));
         }
@@ -219,18 +220,18 @@ pub async fn inbox(session: &Session, command: InboxCommand) -> Result<(), Failu
         InboxCommand::List { office } => {
             let request =
                 v1::ListInboxRequest { read: session.read(), office, page_size: 200, ..Default::default() };
-            output::print(session.format, &every_page!(session, request, entries), waiting);
+            output::print(session.format, &every_page!(session, request, entries), inbox_table);
             return Ok(());
         }
         InboxCommand::Ask { case, what, until } => {
             (case, Verdict::AskForPapers(AskForPapers { what, until }), "papers are asked for")
         }
         InboxCommand::Refuse { case, reason } => {
-            session.ask(&format!("Application {case} is refused and closed; this cannot be undone."))?;
+            session.confirm(&format!("Application {case} is refused and closed; this cannot be undone."))?;
             (case, Verdict::Refuse(Refuse { reason }), "refused")
         }
     };
-    let case_id = cases::by_id(session, case).await?;
+    let case_id = cases::resolve_case_id(session, case).await?;
     let request = v1::ReviewApplicationRequest { meta: session.meta(), case_id, verdict: Some(verdict) };
     output::print(session.format, &session.call(request).await?, |_| done.to_owned());
     Ok(())
@@ -241,48 +242,48 @@ fn gaps(gaps: &[v1::SetGap]) -> String {
 }
 
 fn state(transfer: &v1::Transfer) -> String {
-    plain(transfer.state().as_str_name(), "TRANSFER_STATE_")
+    enum_name(transfer.state().as_str_name(), "TRANSFER_STATE_")
 }
 
-fn shown(transfer: Option<&v1::Transfer>) -> String {
+fn details(transfer: Option<&v1::Transfer>) -> String {
     let Some(transfer) = transfer else { return String::new() };
     let scans: Vec<_> = transfer.scans.iter().map(|scan| scan.id.as_str()).collect();
     let told = [
         ("register", transfer.transfer_id.clone()),
         ("number", transfer.number.clone()),
         ("authority", transfer.authority.clone()),
-        ("purpose", plain(transfer.purpose().as_str_name(), "TRANSFER_PURPOSE_")),
+        ("purpose", enum_name(transfer.purpose().as_str_name(), "TRANSFER_PURPOSE_")),
         ("state", state(transfer) + if transfer.settled { "" } else { "; some cases have yet to answer" }),
         ("cases", format!("{}, {} of them out", transfer.cases, transfer.out)),
         ("sheet", transfer.print.as_ref().map(|file| file.id.clone()).unwrap_or_default()),
-        ("handed over", moment(transfer.handed_over_at.as_ref())),
+        ("handed over", timestamp(transfer.handed_over_at.as_ref())),
         ("given by", transfer.given_by.clone()),
         ("taken by", transfer.taken_by.clone()),
         ("scans", scans.join(", ")),
     ];
-    let head = facts(told.into_iter().filter(|(_, value)| !value.is_empty()));
+    let head = key_values(told.into_iter().filter(|(_, value)| !value.is_empty()));
     if transfer.lines.is_empty() {
         return head;
     }
     let rows = transfer.lines.iter().map(|line| {
         let case = line.case.clone().unwrap_or_default();
-        let state = plain(line.state().as_str_name(), "TRANSFER_LINE_STATE_");
+        let state = enum_name(line.state().as_str_name(), "TRANSFER_LINE_STATE_");
         let due = line.authority_deadline.clone().unwrap_or_default().date;
-        [case.number, case.applicant, state, moment(line.since.as_ref()), due, line.reason.clone()]
+        [case.number, case.applicant, state, timestamp(line.since.as_ref()), due, line.reason.clone()]
     });
     format!("{head}\n\n{}", table(["CASE", "APPLICANT", "STATE", "SINCE", "DUE", "INCOMPLETE"], rows))
 }
 
-fn listed(response: &v1::ListTransfersResponse) -> String {
+fn transfers_table(response: &v1::ListTransfersResponse) -> String {
     let rows = response.transfers.iter().map(|one| {
         [
             one.transfer_id.clone(),
             one.authority.clone(),
-            plain(one.purpose().as_str_name(), "TRANSFER_PURPOSE_"),
+            enum_name(one.purpose().as_str_name(), "TRANSFER_PURPOSE_"),
             state(one),
             one.cases.to_string(),
             one.out.to_string(),
-            moment(one.handed_over_at.as_ref()),
+            timestamp(one.handed_over_at.as_ref()),
         ]
     });
     table(["REGISTER", "AUTHORITY", "PURPOSE", "STATE", "CASES", "OUT", "HANDED OVER"], rows)
@@ -300,23 +301,23 @@ fn set(response: &v1::GetDocumentSetResponse) -> String {
     ];
     let rows = response.documents.iter().map(|one| {
         let signatures: usize = one.files.iter().map(|file| file.signatures.len()).sum();
-        let form = plain(one.form().as_str_name(), "DOCUMENT_FORM_");
+        let form = enum_name(one.form().as_str_name(), "DOCUMENT_FORM_");
         [one.number.to_string(), one.kind.clone(), form, one.files.len().to_string(), signatures.to_string()]
     });
-    let head = facts(told.into_iter().filter(|(_, value)| !value.is_empty()));
+    let head = key_values(told.into_iter().filter(|(_, value)| !value.is_empty()));
     format!("{head}\n\n{}", table(["DOCUMENT", "KIND", "FORM", "FILES", "SIGNATURES"], rows))
 }
 
-fn waiting(response: &v1::ListInboxResponse) -> String {
+fn inbox_table(response: &v1::ListInboxResponse) -> String {
     let rows = response.entries.iter().map(|entry| {
         let case = entry.case.clone().unwrap_or_default();
-        let stands = match &entry.review {
+        let status = match &entry.review {
             None => "new".to_owned(),
             Some(review) if review.papers_came => "papers came".to_owned(),
             Some(review) => format!("papers until {}", review.until),
         };
         let from = entry.opened_by.clone().unwrap_or_default().id;
-        [case.case_id, case.service, case.applicant, from, moment(case.opened_at.as_ref()), stands]
+        [case.case_id, case.service, case.applicant, from, timestamp(case.opened_at.as_ref()), status]
     });
     table(["CASE", "SERVICE", "APPLICANT", "FROM", "CAME", "STANDS"], rows)
 }

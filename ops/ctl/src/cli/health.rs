@@ -9,21 +9,21 @@ use okno_client::v1::{GetHealthRequest, GetHealthResponse, HealthCheck};
 use serde_json::json;
 
 pub async fn run(session: &Session) -> Result<(), Failure> {
-    let said = fan_out::ask(session, GetHealthRequest {}).await;
-    let mut sick = Vec::new();
+    let replies = fan_out::call_all(session, GetHealthRequest {}).await;
+    let mut unhealthy = Vec::new();
     let mut rows = Vec::new();
     let mut nodes = Vec::new();
-    for one in &said {
+    for one in &replies {
         match &one.answer {
             Ok(health) => {
                 if !(health.live && health.ready) {
-                    sick.push(one.endpoint.clone());
+                    unhealthy.push(one.endpoint.clone());
                 }
                 rows.push(row(&one.endpoint, health));
                 nodes.push(json!({"endpoint": one.endpoint, "health": output::to_json(health)}));
             }
             Err(error) => {
-                sick.push(one.endpoint.clone());
+                unhealthy.push(one.endpoint.clone());
                 let reason = format!("{}: {}", error.reason(), error.problem().message);
                 rows.push([one.endpoint.clone(), String::new(), "no".into(), "no".into(), reason]);
                 let mut node = output::error_json(error);
@@ -33,10 +33,16 @@ pub async fn run(session: &Session) -> Result<(), Failure> {
         }
     }
     match session.format {
-        Format::Json => output::line(&format!("{:#}", json!({"healthy": sick.is_empty(), "nodes": nodes}))),
+        Format::Json => {
+            output::line(&format!("{:#}", json!({"healthy": unhealthy.is_empty(), "nodes": nodes})))
+        }
         Format::Table => output::line(&table(["ENDPOINT", "NODE", "LIVE", "READY", "FAILING"], rows)),
     }
-    if sick.is_empty() { Ok(()) } else { Err(Failure::Broken(format!("not healthy: {}", sick.join(", ")))) }
+    if unhealthy.is_empty() {
+        Ok(())
+    } else {
+        Err(Failure::Broken(format!("not healthy: {}", unhealthy.join(", "))))
+    }
 }
 
 fn row(endpoint: &str, health: &GetHealthResponse) -> [String; 5] {

@@ -3,13 +3,13 @@
 
 use super::{
     Failure, Session,
-    output::{self, moment, table},
+    output::{self, table, timestamp},
 };
 use clap::Args;
 use okno_client::v1::ListSystemEventsRequest;
 
 /// The number of events per page, which is the server's maximum.
-const PAGE: u32 = 200;
+const PAGE_SIZE: u32 = 200;
 
 #[derive(Debug, Args)]
 pub struct JournalArgs {
@@ -20,13 +20,19 @@ pub struct JournalArgs {
 
 pub async fn run(session: &Session, args: JournalArgs) -> Result<(), Failure> {
     let request =
-        ListSystemEventsRequest { read: session.read(), page_size: PAGE, page_token: String::new() };
+        ListSystemEventsRequest { read: session.read(), page_size: PAGE_SIZE, page_token: String::new() };
     let response = every_page!(session, request, events, at_most args.last);
     output::print(session.format, &response, |r| {
         let rows = r.events.iter().map(|event| {
             let by =
                 event.actor.as_ref().map(|actor| format!("{}/{}", actor.kind, actor.id)).unwrap_or_default();
-            [event.index.to_string(), moment(event.time.as_ref()), by, event.kind.clone(), event.text.clone()]
+            [
+                event.index.to_string(),
+                timestamp(event.time.as_ref()),
+                by,
+                event.kind.clone(),
+                event.text.clone(),
+            ]
         });
         if r.events.is_empty() {
             "nothing is in the journal of the cluster itself".to_owned()

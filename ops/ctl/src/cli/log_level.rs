@@ -2,7 +2,7 @@
 
 use super::{
     Failure, Session, fan_out,
-    output::{self, Format, moment, table},
+    output::{self, Format, table, timestamp},
 };
 use clap::Subcommand;
 use okno_client::v1::{GetLogFilterRequest, SetLogFilterRequest};
@@ -39,28 +39,28 @@ pub async fn run(session: &Session, command: LogLevelCommand) -> Result<(), Fail
     };
     let mut first_error = None;
     if let Some(request) = request {
-        for said in fan_out::ask(session, request).await {
-            if let Err(error) = said.answer {
-                eprintln!("{}: {}", said.endpoint, output::error_text(&error));
+        for reply in fan_out::call_all(session, request).await {
+            if let Err(error) = reply.answer {
+                eprintln!("{}: {}", reply.endpoint, output::error_text(&error));
                 first_error = first_error.or(Some(error));
             }
         }
     }
     let mut rows = Vec::new();
     let mut nodes = Vec::new();
-    for said in fan_out::ask(session, GetLogFilterRequest {}).await {
-        match said.answer {
+    for reply in fan_out::call_all(session, GetLogFilterRequest {}).await {
+        match reply.answer {
             Ok(answer) => {
                 rows.push([
-                    said.endpoint.clone(),
+                    reply.endpoint.clone(),
                     answer.served_by.to_string(),
                     answer.filter.clone(),
-                    moment(answer.until.as_ref()),
+                    timestamp(answer.until.as_ref()),
                 ]);
-                nodes.push(json!({"endpoint": said.endpoint, "log": output::to_json(&answer)}));
+                nodes.push(json!({"endpoint": reply.endpoint, "log": output::to_json(&answer)}));
             }
             Err(error) => {
-                rows.push([said.endpoint, String::new(), error.reason().to_owned(), String::new()]);
+                rows.push([reply.endpoint, String::new(), error.reason().to_owned(), String::new()]);
                 first_error = first_error.or(Some(error));
             }
         }

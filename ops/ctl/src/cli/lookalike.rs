@@ -5,14 +5,14 @@ use okno_client::v1::Window;
 /// Finds the window with exactly this number. Failing that, finds the only window whose number differs just
 /// in letter case, whitespace or Latin look-alike letters.
 pub fn window<'a>(windows: &'a [Window], typed: &str) -> Option<&'a Window> {
-    let mut alike = windows.iter().filter(|window| letters(&window.number) == letters(typed));
+    let mut alike = windows.iter().filter(|window| normalize(&window.number) == normalize(typed));
     let only = || alike.next().filter(|_| alike.next().is_none());
     windows.iter().find(|window| window.number == typed).or_else(only)
 }
 
 /// Normalizes text for comparison: removes whitespace and invisible characters, converts to uppercase, and
 /// maps Latin look-alikes to Cyrillic.
-pub fn letters(text: &str) -> String {
+pub fn normalize(text: &str) -> String {
     const LATIN: &str = "ABCEHKMOPTXY";
     const RUSSIAN: &str = "АВСЕНКМОРТХУ";
     let russian = |letter: char| LATIN.chars().zip(RUSSIAN.chars()).find(|(latin, _)| *latin == letter);

@@ -13,7 +13,7 @@ use okno_proto::address::Address;
 use std::time::{Duration, Instant};
 
 /// The polling interval while waiting for a new member to catch up.
-const POLL: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Subcommand)]
 pub enum MemberCommand {
@@ -103,7 +103,8 @@ pub async fn member(session: &Session, command: MemberCommand) -> Result<(), Fai
         }
         MemberCommand::Remove(NodeArgs { node_id, dry_run }) => {
             if !dry_run {
-                session.ask(&format!("Node {node_id} is taken out for ever: its id is not used again."))?;
+                session
+                    .confirm(&format!("Node {node_id} is taken out for ever: its id is not used again."))?;
             }
             let change = remove(session, node_id, dry_run).await?;
             show(session, &change);
@@ -159,13 +160,13 @@ async fn replace(session: &Session, args: ReplaceArgs) -> Result<(), Failure> {
     if dry_run {
         return Ok(());
     }
-    let give_up = Instant::now() + Duration::from_secs(within);
+    let deadline = Instant::now() + Duration::from_secs(within);
     loop {
         session.client.find_leader().await;
         let members = list(session).await?;
         match members.members.iter().find(|m| m.node_id == new) {
             Some(member) if !member.learner => break,
-            Some(_) if Instant::now() < give_up => {}
+            Some(_) if Instant::now() < deadline => {}
             Some(member) => {
                 return Err(Failure::Broken(format!(
                     "node {new} has not caught up: it has the log up to {}, and `oknoctl file status` says which \
@@ -174,10 +175,10 @@ async fn replace(session: &Session, args: ReplaceArgs) -> Result<(), Failure> {
                 )));
             }
             // The queried node has not applied the membership change yet.
-            None if Instant::now() < give_up => {}
+            None if Instant::now() < deadline => {}
             None => return Err(Failure::Broken(format!("node {new} is not among the members"))),
         }
-        tokio::time::sleep(POLL).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     if !in_place {
         show(session, &remove(session, old, false).await?);

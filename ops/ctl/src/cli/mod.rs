@@ -181,7 +181,7 @@ pub enum Command {
     #[command(subcommand)]
     Report(reports::ReportCommand),
     /// List early warnings with their evidence
-    Signs(early_warnings::SignsArgs),
+    Signs(early_warnings::EarlyWarningArgs),
     /// Load and show services, their time limits, and production calendars
     #[command(subcommand)]
     Catalogue(catalogue::CatalogueCommand),
@@ -193,7 +193,7 @@ pub enum Command {
     Notify(notify::NotifyCommand),
     /// Show quality ratings, and manage the rules for forwarding them
     #[command(subcommand)]
-    Mark(ratings::MarkCommand),
+    Mark(ratings::RatingCommand),
     /// Manage offices, service windows and staff
     #[command(subcommand)]
     Directory(directory::DirectoryCommand),
@@ -232,10 +232,10 @@ pub enum Command {
 impl Command {
     /// Returns the identity from the context file that this command uses by default, or `None` for the file's
     /// main certificate.
-    fn usual_identity(&self) -> Option<&'static str> {
+    fn default_identity(&self) -> Option<&'static str> {
         match self {
-            Self::Form(command) => command.is_of_case().then_some("operator"),
-            Self::Queue(command) if command.is_keepers() => None,
+            Self::Form(command) => command.is_for_case().then_some("operator"),
+            Self::Queue(command) if command.is_for_admin() => None,
             Self::File(files::FileCommand::Status) => None,
             Self::Signs(_) => None,
             Self::File(_) => Some("operator"),
@@ -348,14 +348,14 @@ impl Session {
         connection: &Connection,
         format: Format,
         yes: bool,
-        usual: Option<&str>,
+        default_identity: Option<&str>,
     ) -> Result<Self, Failure> {
-        let client = connection.client(usual)?;
+        let client = connection.client(default_identity)?;
         // Warn about certificate problems before a node rejects the certificate. Skip this with JSON output,
         // which must contain nothing else.
         if format == Format::Table {
             let files = &client.settings().tls;
-            files.remarks().iter().for_each(|said| eprintln!("oknoctl: warning: {said}"));
+            files.remarks().iter().for_each(|remark| eprintln!("oknoctl: warning: {remark}"));
         }
         let endpoint = match connection.node {
             None => None,
@@ -388,13 +388,13 @@ impl Session {
 
     /// Returns a session for a preliminary call, which must not use the `--request-id` meant for the
     /// command's main call.
-    pub fn before(&self) -> Self {
+    pub fn preliminary(&self) -> Self {
         let connection = Connection { request_id: None, attempt: 1, ..self.connection.clone() };
         Self { connection, ..self.clone() }
     }
 
     /// Returns true if `--request-id` was given, so the command retries an earlier call.
-    pub fn repeats(&self) -> bool {
+    pub fn is_retry(&self) -> bool {
         self.connection.request_id.is_some()
     }
 
@@ -454,7 +454,7 @@ pub fn main() -> ExitCode {
 }
 
 async fn run(cli: Cli) -> Result<(), Failure> {
-    let usual = cli.command.usual_identity();
+    let default_identity = cli.command.default_identity();
     if let Command::Bench(args) = cli.command {
         return bench::run(&cli.connection, args, cli.output).await;
     }
@@ -470,12 +470,12 @@ async fn run(cli: Cli) -> Result<(), Failure> {
         },
         other => other,
     };
-    let session = Session::open(&cli.connection, cli.output, cli.yes, usual).await?;
-    ask(&session, command).await
+    let session = Session::open(&cli.connection, cli.output, cli.yes, default_identity).await?;
+    dispatch(&session, command).await
 }
 
 /// Runs a command that needs a connection to the cluster.
-async fn ask(session: &Session, command: Command) -> Result<(), Failure> {
+async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Status => cluster::status(session).await,
         Command::Top(args) => top::run(session, args).await,

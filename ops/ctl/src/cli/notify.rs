@@ -3,7 +3,7 @@
 
 use super::{
     Failure, Session, cases,
-    output::{self, moment, table},
+    output::{self, table, timestamp},
 };
 use clap::{ArgGroup, Subcommand};
 use okno_client::v1::{
@@ -59,7 +59,7 @@ pub enum NotifyCommand {
 pub async fn run(session: &Session, command: NotifyCommand) -> Result<(), Failure> {
     match command {
         NotifyCommand::Choose { case, email, phone, call, none } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let (email, phone) = (email.unwrap_or_default(), phone.unwrap_or_default());
             let response = session
                 .call(ChooseNoticesRequest {
@@ -70,20 +70,20 @@ pub async fn run(session: &Session, command: NotifyCommand) -> Result<(), Failur
                     call: call.unwrap_or_default(),
                 })
                 .await?;
-            let said = if none { "nothing more will be sent" } else { "the choice is kept" };
-            output::print(session.format, &response, |_| said.to_owned());
+            let message = if none { "nothing more will be sent" } else { "the choice is kept" };
+            output::print(session.format, &response, |_| message.to_owned());
         }
         NotifyCommand::List { case } => {
-            let case_id = cases::by_id(session, case).await?;
+            let case_id = cases::resolve_case_id(session, case).await?;
             let response = session.call(ListCaseNoticesRequest { read: session.read(), case_id }).await?;
-            output::print(session.format, &response, listed);
+            output::print(session.format, &response, notices_text);
         }
         NotifyCommand::Load { file, dry_run } => {
             let text = okno_settings::read_text(&file, FILE_MAX)
                 .map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
             let response =
                 session.call(LoadNoticeRulesRequest { meta: session.meta(), text, dry_run }).await?;
-            output::print(session.format, &response, |response| loaded(response, dry_run));
+            output::print(session.format, &response, |response| load_summary(response, dry_run));
         }
         NotifyCommand::Rules { shipped } => {
             let mut response =
@@ -102,15 +102,15 @@ pub async fn run(session: &Session, command: NotifyCommand) -> Result<(), Failur
     Ok(())
 }
 
-fn words(subject: &str, text: &str) -> String {
+fn indented_text(subject: &str, text: &str) -> String {
     let lines = subject.lines().chain(text.lines());
     lines.map(|line| format!("    {line}").trim_end().to_owned()).collect::<Vec<_>>().join("\n")
 }
 
-fn loaded(response: &LoadNoticeRulesResponse, dry_run: bool) -> String {
+fn load_summary(response: &LoadNoticeRulesResponse, dry_run: bool) -> String {
     let examples = response.examples.iter().filter(|_| dry_run);
     let mut parts: Vec<_> = examples
-        .map(|one| format!("{}, {}:\n{}\n", one.occasion, one.way, words(&one.subject, &one.text)))
+        .map(|one| format!("{}, {}:\n{}\n", one.occasion, one.way, indented_text(&one.subject, &one.text)))
         .collect();
     let what = match (dry_run, response.changed) {
         (true, _) => "the rules are good; nothing was loaded",
@@ -124,7 +124,7 @@ fn loaded(response: &LoadNoticeRulesResponse, dry_run: bool) -> String {
     parts.join("\n")
 }
 
-fn listed(response: &ListCaseNoticesResponse) -> String {
+fn notices_text(response: &ListCaseNoticesResponse) -> String {
     let choice = match &response.choice {
         None => "the applicant has not chosen".to_owned(),
         Some(choice) => {
@@ -132,23 +132,23 @@ fn listed(response: &ListCaseNoticesResponse) -> String {
                 [&choice.email, &choice.phone].into_iter().filter(|to| !to.is_empty()).cloned().collect();
             to.extend((!choice.call.is_empty()).then(|| format!("calls to {}", choice.call)));
             let to = if to.is_empty() { "none".to_owned() } else { to.join(", ") };
-            format!("chosen: {to} ({}, {})", moment(choice.chosen_at.as_ref()), choice.chosen_by)
+            format!("chosen: {to} ({}, {})", timestamp(choice.chosen_at.as_ref()), choice.chosen_by)
         }
     };
     let rows = response.notices.iter().map(|one| {
-        let until = one.waits_until.as_ref().map(|until| format!("until {}", moment(Some(until))));
+        let until = one.waits_until.as_ref().map(|until| format!("until {}", timestamp(Some(until))));
         let why = [until.unwrap_or_default(), one.why.clone(), one.detail.clone()];
         [
             one.number.to_string(),
             one.occasion.clone(),
             if one.way == "call" { format!("call {}", one.to) } else { one.to.clone() },
             one.state.clone(),
-            moment(one.state_since.as_ref()),
+            timestamp(one.state_since.as_ref()),
             why.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(": "),
         ]
     });
     let mut parts = vec![choice, table(["NOTICE", "OCCASION", "TO", "STATE", "SINCE", "WHY"], rows)];
     let sent = response.notices.iter().filter(|one| !one.text.is_empty());
-    parts.extend(sent.map(|one| format!("{}:\n{}", one.number, words(&one.subject, &one.text))));
+    parts.extend(sent.map(|one| format!("{}:\n{}", one.number, indented_text(&one.subject, &one.text))));
     parts.join("\n\n")
 }

@@ -3,7 +3,7 @@
 
 use super::{
     Failure, Format, Session,
-    output::{self, moment, plain, table},
+    output::{self, enum_name, table, timestamp},
 };
 use clap::Subcommand;
 use okno_client::v1;
@@ -12,7 +12,7 @@ use std::fmt::Write;
 /// The length of an invitation code, and the size of the groups in which it is displayed.
 const CODE: (usize, usize) = (24, 4);
 /// The number of tasks requested per page.
-const PAGE: u32 = 200;
+const PAGE_SIZE: u32 = 200;
 
 #[derive(Debug, Subcommand)]
 pub enum OfficeCommand {
@@ -52,7 +52,7 @@ pub async fn run(session: &Session, command: OfficeCommand) -> Result<(), Failur
     match command {
         OfficeCommand::Invite { office, reserve, code } => invite(session, office, reserve, code).await?,
         OfficeCommand::GiveUp { office } => {
-            session.ask(&format!(
+            session.confirm(&format!(
                 "The machine of {office} is fenced. What it has not told yet stays on its disk until it is admitted."
             ))?;
             let response = session.call(v1::GiveUpMachineRequest { meta: session.meta(), office }).await?;
@@ -70,7 +70,7 @@ pub async fn run(session: &Session, command: OfficeCommand) -> Result<(), Failur
         OfficeCommand::List { office } => {
             let request =
                 v1::ListOfficeMachinesRequest { read: session.read(), office: office.unwrap_or_default() };
-            output::print(session.format, &session.call(request).await?, machines);
+            output::print(session.format, &session.call(request).await?, servers);
         }
         OfficeCommand::Tasks { office } => {
             output::print(session.format, &all_tasks(session, office).await?, tasks)
@@ -89,13 +89,15 @@ async fn invite(
     reserve: Option<u32>,
     code: Option<String>,
 ) -> Result<(), Failure> {
-    if !session.repeats() {
+    if !session.is_retry() {
         let known = session
             .call(v1::ListOfficeMachinesRequest { read: session.read(), office: office.clone() })
             .await?;
-        let mut machines = known.offices.iter().flat_map(|office| &office.machines);
-        if machines.any(|machine| machine.stage() == v1::MachineStage::InCharge) {
-            session.consent(&format!("{office} has a machine in charge. A new invitation gives it up."))?;
+        let mut servers = known.offices.iter().flat_map(|office| &office.machines);
+        if servers.any(|server| server.stage() == v1::MachineStage::InCharge) {
+            session.confirm_strictly(&format!(
+                "{office} has a machine in charge. A new invitation gives it up."
+            ))?;
         }
     }
     let code = code.unwrap_or_else(|| {
@@ -122,21 +124,21 @@ async fn invite(
     Ok(())
 }
 
-fn machines(response: &v1::ListOfficeMachinesResponse) -> String {
+fn servers(response: &v1::ListOfficeMachinesResponse) -> String {
     if response.offices.is_empty() {
         return "no office has a machine".to_owned();
     }
     let rows = response.offices.iter().flat_map(|office| {
-        office.machines.iter().enumerate().map(move |(place, machine)| {
+        office.machines.iter().enumerate().map(move |(index, server)| {
             // Show office-wide values only in the row of the newest server.
-            let own = |text: String| if place == 0 { text } else { String::new() };
+            let own = |text: String| if index == 0 { text } else { String::new() };
             [
                 own(office.office.clone()),
-                machine.generation.to_string(),
-                plain(machine.stage().as_str_name(), "MACHINE_STAGE_"),
-                moment(machine.since.as_ref()),
-                machine.told.to_string(),
-                own(moment(office.alone_since.as_ref())),
+                server.generation.to_string(),
+                enum_name(server.stage().as_str_name(), "MACHINE_STAGE_"),
+                timestamp(server.since.as_ref()),
+                server.told.to_string(),
+                own(timestamp(office.alone_since.as_ref())),
                 own(office.numbers.to_string()),
                 own(office.tasks_open.to_string()),
             ]
@@ -146,11 +148,13 @@ fn machines(response: &v1::ListOfficeMachinesResponse) -> String {
 }
 
 async fn all_tasks(session: &Session, office: String) -> Result<v1::ListOfficeTasksResponse, Failure> {
-    let mut request = v1::ListOfficeTasksRequest { read: session.read(), office, after: 0, page_size: PAGE };
+    let mut request =
+        v1::ListOfficeTasksRequest { read: session.read(), office, after: 0, page_size: PAGE_SIZE };
     let mut all = v1::ListOfficeTasksResponse::default();
     for _ in 0..super::PAGES_MAX {
         let mut page = session.call(request.clone()).await?;
-        let last = page.tasks.last().map(|task| task.number).filter(|_| page.tasks.len() >= PAGE as usize);
+        let last =
+            page.tasks.last().map(|task| task.number).filter(|_| page.tasks.len() >= PAGE_SIZE as usize);
         all.tasks.append(&mut page.tasks);
         (all.meta, all.open) = (page.meta, page.open);
         let Some(last) = last else { break };
@@ -166,12 +170,12 @@ fn tasks(response: &v1::ListOfficeTasksResponse) -> String {
     let mut text = String::new();
     for task in &response.tasks {
         let case = if task.case_number.is_empty() { &task.case_id } else { &task.case_number };
-        let stands = if task.stands { "in force" } else { "not in force" };
+        let status = if task.stands { "in force" } else { "not in force" };
         let _ = writeln!(text, "{}  {}  {case}", task.number, task.title);
         let _ = writeln!(
             text,
-            "  in the office, {}, {} ({stands}):",
-            moment(task.done_at.as_ref()),
+            "  in the office, {}, {} ({status}):",
+            timestamp(task.done_at.as_ref()),
             task.done_by
         );
         let _ = writeln!(text, "    {}", task.in_office.join("\n    "));

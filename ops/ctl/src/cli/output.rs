@@ -97,7 +97,7 @@ pub fn table<const N: usize>(headings: [&str; N], rows: impl IntoIterator<Item =
 }
 
 /// Formats name-value pairs, one per line, omitting empty values.
-pub fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, String)>) -> String {
+pub fn key_values<'a>(rows: impl IntoIterator<Item = (&'a str, String)>) -> String {
     let mut table = Table::new();
     table.load_preset(presets::NOTHING);
     for (name, value) in rows {
@@ -110,7 +110,7 @@ pub fn facts<'a>(rows: impl IntoIterator<Item = (&'a str, String)>) -> String {
 
 /// Returns a warning about booked visits that conflict with a change, or an empty string if there are none.
 /// `office` is the office's code, or a placeholder, for the suggested command.
-pub fn hindered(bookings: Option<u32>, office: &str) -> String {
+pub fn conflict_warning(bookings: Option<u32>, office: &str) -> String {
     match bookings.unwrap_or_default() {
         0 => String::new(),
         count => format!(
@@ -121,12 +121,12 @@ pub fn hindered(bookings: Option<u32>, office: &str) -> String {
 }
 
 /// Formats a timestamp in UTC, to the second. Returns an empty string for `None`.
-pub fn moment(time: Option<&Timestamp>) -> String {
+pub fn timestamp(time: Option<&Timestamp>) -> String {
     time.and_then(|t| jiff::Timestamp::new(t.seconds, 0).ok()).map(|t| t.to_string()).unwrap_or_default()
 }
 
 /// Converts a protobuf enum name to its command-line form: `CASE_STATE_AT_AUTHORITY` → `at-authority`.
-pub fn plain(name: &str, prefix: &str) -> String {
+pub fn enum_name(name: &str, prefix: &str) -> String {
     name.strip_prefix(prefix).unwrap_or(name).to_lowercase().replace('_', "-")
 }
 
@@ -232,9 +232,9 @@ mod tests {
 
     #[test]
     fn hindered_visits_are_told_with_the_command_that_lists_them() {
-        assert_eq!([hindered(None, "c1"), hindered(Some(0), "c1")], ["", ""]);
-        let told = hindered(Some(3), "c1");
-        assert!(told.contains(": 3\n") && told.ends_with("--office c1 --hindered"), "{told}");
+        assert_eq!([conflict_warning(None, "c1"), conflict_warning(Some(0), "c1")], ["", ""]);
+        let warning = conflict_warning(Some(3), "c1");
+        assert!(warning.contains(": 3\n") && warning.ends_with("--office c1 --hindered"), "{warning}");
     }
 
     #[test]
@@ -248,6 +248,6 @@ mod tests {
 
     #[test]
     fn names_of_enum_values() {
-        assert_eq!(plain("CASE_STATE_AT_AUTHORITY", "CASE_STATE_"), "at-authority");
+        assert_eq!(enum_name("CASE_STATE_AT_AUTHORITY", "CASE_STATE_"), "at-authority");
     }
 }

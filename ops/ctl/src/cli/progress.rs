@@ -3,7 +3,7 @@
 
 use super::output::Format;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
-use okno_ops::backup::{Phase, Watch};
+use okno_ops::backup::{Observer, Phase};
 use std::{
     io::IsTerminal,
     sync::{Mutex, PoisonError},
@@ -20,8 +20,12 @@ pub struct Bar {
 impl Bar {
     pub fn new(format: Format) -> Self {
         let bar = ProgressBar::no_length();
-        let shown = format == Format::Table && std::io::stderr().is_terminal();
-        bar.set_draw_target(if shown { ProgressDrawTarget::stderr() } else { ProgressDrawTarget::hidden() });
+        let visible = format == Format::Table && std::io::stderr().is_terminal();
+        bar.set_draw_target(if visible {
+            ProgressDrawTarget::stderr()
+        } else {
+            ProgressDrawTarget::hidden()
+        });
         Self { bar, phase: Mutex::default() }
     }
 
@@ -52,7 +56,7 @@ impl Bar {
     }
 }
 
-impl Watch for Bar {
+impl Observer for Bar {
     fn progress(&self, phase: Phase, done: u64, total: u64) {
         self.show(phase.name(), done, total);
     }

@@ -9,7 +9,7 @@ mod windows;
 
 use super::{
     Failure, Session,
-    output::{self, moment, plain, table},
+    output::{self, enum_name, table, timestamp},
 };
 use bookings::BookingCommand;
 use clap::{Args, Subcommand, ValueEnum};
@@ -111,7 +111,7 @@ pub enum QueueCommand {
 impl QueueCommand {
     /// Returns true if the command is meant for directory administrators, who change the settings and review
     /// the bookings that conflict with a change.
-    pub fn is_keepers(&self) -> bool {
+    pub fn is_for_admin(&self) -> bool {
         matches!(self, Self::Settings(_) | Self::Booking(BookingCommand::Bookings { hindered: true, .. }))
     }
 }
@@ -244,7 +244,7 @@ pub async fn run(session: &Session, command: QueueCommand) -> Result<(), Failure
                 let rows = r.consultations.iter().map(|one| {
                     [
                         one.number.to_string(),
-                        moment(one.at.as_ref()),
+                        timestamp(one.at.as_ref()),
                         one.service.clone(),
                         one.officer.clone(),
                         one.window.clone(),
@@ -262,12 +262,12 @@ pub async fn run(session: &Session, command: QueueCommand) -> Result<(), Failure
                     [
                         t.number.clone(),
                         t.day.clone(),
-                        plain(t.state().as_str_name(), "TICKET_STATE_"),
+                        enum_name(t.state().as_str_name(), "TICKET_STATE_"),
                         t.window.clone(),
-                        plain(t.purpose().as_str_name(), "VISIT_PURPOSE_"),
+                        enum_name(t.purpose().as_str_name(), "VISIT_PURPOSE_"),
                         t.service.clone(),
                         if t.priority { t.category.clone() } else { String::new() },
-                        moment(t.taken_at.as_ref()),
+                        timestamp(t.taken_at.as_ref()),
                         t.case_ids.join(" "),
                         t.note.clone(),
                     ]
@@ -326,20 +326,20 @@ async fn export(session: &Session, args: ExportArgs) -> Result<(), Failure> {
     let request =
         WatchQueueRequest { office: args.office, resume_token: args.resume, ..WatchQueueRequest::default() };
     let mut seen = 0;
-    let mut tell = |told: &WatchQueueResponse| {
-        seen += u64::from(told.event.is_some() || told.booking.is_some());
-        output::print_line(session.format, told, happened);
+    let mut emit = |response: &WatchQueueResponse| {
+        seen += u64::from(response.event.is_some() || response.booking.is_some());
+        output::print_line(session.format, response, event_line);
         args.count.is_none_or(|count| seen < count)
     };
     if args.follow {
         let mut watch = QueueWatch::new(session.client.clone(), request);
-        while tell(&watch.next().await?) {}
+        while emit(&watch.next().await?) {}
         eprintln!("resume with --resume {}", watch.resume_token());
         return Ok(());
     }
     let mut stream = session.client.watch_queue(session.endpoint(), request).await?;
-    while let Some(told) = stream.message().await.map_err(|status| read_error(&status))? {
-        if !tell(&told) {
+    while let Some(response) = stream.message().await.map_err(|status| read_error(&status))? {
+        if !emit(&response) {
             break;
         }
     }
@@ -347,18 +347,18 @@ async fn export(session: &Session, args: ExportArgs) -> Result<(), Failure> {
 }
 
 /// Formats a ticket or booking event as one line. Keep-alives appear only in JSON output.
-fn happened(told: &WatchQueueResponse) -> Option<String> {
-    if let Some(booking) = &told.booking {
+fn event_line(response: &WatchQueueResponse) -> Option<String> {
+    if let Some(booking) = &response.booking {
         let name = booking.booking.clone().unwrap_or_default();
         let hindrance = match booking.hindrance() {
             BookingHindrance::Unspecified => "takes place after all".to_owned(),
-            hindrance => format!("is hindered: {}", plain(hindrance.as_str_name(), "BOOKING_HINDRANCE_")),
+            hindrance => format!("is hindered: {}", enum_name(hindrance.as_str_name(), "BOOKING_HINDRANCE_")),
         };
         return Some(format!("booking {} of {} {hindrance}", name.code, name.day));
     }
-    let event = told.event.as_ref()?;
-    let kind = plain(event.kind().as_str_name(), "OUTSIDE_KIND_");
-    Some(format!("{} {} {kind} {}", moment(event.at.as_ref()), event.ticket, event.window))
+    let event = response.event.as_ref()?;
+    let kind = enum_name(event.kind().as_str_name(), "OUTSIDE_KIND_");
+    Some(format!("{} {} {kind} {}", timestamp(event.at.as_ref()), event.ticket, event.window))
 }
 
 /// Follows the hall's display board, printing one line per change.
@@ -372,8 +372,8 @@ async fn board(session: &Session, office: String, count: Option<u64>) -> Result<
         output::print_line(session.format, &frame, |frame| {
             let line = |entry: &BoardEntry| {
                 let number = entry.ticket.as_ref().map_or("", |ticket| &ticket.number);
-                let state = plain(entry.state().as_str_name(), "BOARD_STATE_");
-                format!("{} {number} {state} {}", moment(entry.at.as_ref()), entry.window)
+                let state = enum_name(entry.state().as_str_name(), "BOARD_STATE_");
+                format!("{} {number} {state} {}", timestamp(entry.at.as_ref()), entry.window)
             };
             let lines: Vec<String> = frame.entries.iter().map(line).collect();
             (!lines.is_empty()).then(|| lines.join("\n"))

@@ -15,7 +15,7 @@ const FILE_MAX: u64 = 64 * 1024;
 const SHIPPED: &str = include_str!("../../../marks/rules.toml");
 
 #[derive(Debug, Subcommand)]
-pub enum MarkCommand {
+pub enum RatingCommand {
     /// Show a period's mean ratings by office and service, and how many reached the monitoring system
     Summary {
         /// Office to summarize; defaults to all offices that you may see
@@ -43,15 +43,15 @@ pub enum MarkCommand {
     },
 }
 
-pub async fn run(session: &Session, command: MarkCommand) -> Result<(), Failure> {
+pub async fn run(session: &Session, command: RatingCommand) -> Result<(), Failure> {
     match command {
-        MarkCommand::Summary { office, from, to } => {
+        RatingCommand::Summary { office, from, to } => {
             let office = office.unwrap_or_default();
             let response =
                 session.call(GetMarkSummaryRequest { read: session.read(), office, from, to }).await?;
             output::print(session.format, &response, summary);
         }
-        MarkCommand::Load { file, dry_run } => {
+        RatingCommand::Load { file, dry_run } => {
             let text = okno_settings::read_text(&file, FILE_MAX)
                 .map_err(|error| Failure::Usage(format!("{}: {error}", file.display())))?;
             let response = session.call(LoadMarkRulesRequest { meta: session.meta(), text, dry_run }).await?;
@@ -64,7 +64,7 @@ pub async fn run(session: &Session, command: MarkCommand) -> Result<(), Failure>
                 [&[what.to_owned()], &response.warnings[..]].concat().join("\n")
             });
         }
-        MarkCommand::Rules { shipped } => {
+        RatingCommand::Rules { shipped } => {
             let mut response = session.call(GetMarkRulesRequest { read: session.read() }).await?;
             if shipped {
                 SHIPPED.clone_into(&mut response.text);
@@ -82,7 +82,7 @@ fn summary(response: &GetMarkSummaryResponse) -> String {
     let row = |tally: &MarkTally| {
         let mean = |at: usize| {
             let counts = tally.criteria.get(at).map_or(&[][..], |criterion| &criterion.counts);
-            let sum: u64 = (1..).zip(counts).map(|(mark, count)| mark * count).sum();
+            let sum: u64 = (1..).zip(counts).map(|(rating, count)| rating * count).sum();
             match counts.iter().sum::<u64>() {
                 0 => "-".to_owned(),
                 count => format!("{:.2}", sum as f64 / count as f64),

@@ -1,9 +1,9 @@
 //! `oknoctl recover`: forces a new single-node cluster from the data directory of the only surviving member.
 //! It runs offline.
 
-use super::{Failure, Format, restore::raise_first};
+use super::{Failure, Format, restore::raise_level_advice};
 use clap::Args;
-use okno_ops::backup::{files::referenced, verify::Copy};
+use okno_ops::backup::{files::referenced, verify::DbSnapshot};
 use okno_proto::address::Address;
 use okno_storage::{
     error::StorageError,
@@ -49,16 +49,16 @@ fn failure(error: &StorageError) -> Failure {
 /// printed.
 fn missing(args: &RecoverArgs, survivor: &Survivor) -> Option<Vec<String>> {
     let mut missing = Vec::new();
-    let look =
-        |id: &files::Id| missing.extend((!files::lies_in(&args.data_dir, id)).then(|| hex::encode(id)));
-    Copy::open(&args.data_dir.join(&survivor.record().live_directory))
-        .and_then(|data| Ok(referenced::each(&data.view(), look)?))
+    let check =
+        |id: &files::Id| missing.extend((!files::exists_in(&args.data_dir, id)).then(|| hex::encode(id)));
+    DbSnapshot::open(&args.data_dir.join(&survivor.record().live_directory))
+        .and_then(|data| Ok(referenced::for_each(&data.view(), check)?))
         .inspect_err(|error| eprintln!("oknoctl: which files are missing cannot be told: {error}"))
         .ok()?;
     Some(missing)
 }
 
-fn say_missing(missing: Option<&[String]>) {
+fn print_missing(missing: Option<&[String]>) {
     let Some(missing) = missing else { return };
     for id in missing {
         println!("missing file         {id}");
@@ -75,9 +75,9 @@ fn say_missing(missing: Option<&[String]>) {
 /// Inspects the data directory and prints the recovery plan. With `--confirm`, performs the recovery.
 pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
     let mut survivor = Survivor::open(&args.data_dir, &RocksOptions::default()).map_err(|e| failure(&e))?;
-    let report = survivor.look().map_err(|e| failure(&e))?;
+    let report = survivor.inspect().map_err(|e| failure(&e))?;
     let Some(confirmed) = args.confirm else {
-        say(&report, missing(args, &survivor).as_deref(), format);
+        print_plan(&report, missing(args, &survivor).as_deref(), format);
         return Ok(());
     };
     if confirmed != report.cluster {
@@ -96,7 +96,7 @@ pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
             json!({
                 "cluster": identity.cluster.to_string(), "generation": identity.later.generation, "node_id": identity.node_id,
                 "last_index": made.index, "last_term": made.term, "replicated_time_ms": made.time_ms,
-                "level": made.level, "former_cluster": report.cluster.to_string(), "given_up": report.given_up,
+                "level": made.level, "former_cluster": report.cluster.to_string(), "given_up": report.abandoned,
                 "missing_files": missing,
             })
         ),
@@ -113,11 +113,11 @@ pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
                 made.index,
                 made.term,
                 made.time_ms,
-                report.given_up,
+                report.abandoned,
                 args.data_dir.join(format!("before-recovery-{}", made.index)).display(),
             );
-            say_missing(missing.as_deref());
-            if let Some(advice) = raise_first(made.level) {
+            print_missing(missing.as_deref());
+            if let Some(advice) = raise_level_advice(made.level) {
                 println!("{advice}");
             }
         }
@@ -125,8 +125,16 @@ pub fn run(args: &RecoverArgs, format: Format) -> Result<(), Failure> {
     Ok(())
 }
 
-fn say(report: &SurvivorReport, missing: Option<&[String]>, format: Format) {
-    let SurvivorReport { cluster, node_id, generation, applied, log_last, log_last_term, given_up } = report;
+fn print_plan(report: &SurvivorReport, missing: Option<&[String]>, format: Format) {
+    let SurvivorReport {
+        cluster,
+        node_id,
+        generation,
+        applied,
+        log_last,
+        log_last_term,
+        abandoned: given_up,
+    } = report;
     match format {
         Format::Json => println!(
             "{}",
@@ -145,6 +153,6 @@ fn say(report: &SurvivorReport, missing: Option<&[String]>, format: Format) {
         ),
     }
     if format == Format::Table {
-        say_missing(missing);
+        print_missing(missing);
     }
 }

@@ -96,7 +96,7 @@ fn value(text: &str) -> Result<(String, String), String> {
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Defined {
+struct RegisterFile {
     code: String,
     name: String,
     #[serde(default)]
@@ -121,9 +121,13 @@ struct Column {
 
 /// Parses the command-line form of a protobuf enum value into its number. An empty text gives 0. `name` maps
 /// a number to its protobuf name.
-pub(super) fn named(text: &str, prefix: &str, name: fn(i32) -> Option<&'static str>) -> Result<i32, String> {
+pub(super) fn parse_enum(
+    text: &str,
+    prefix: &str,
+    name: fn(i32) -> Option<&'static str>,
+) -> Result<i32, String> {
     let known: Vec<_> =
-        (1..).map_while(|number| Some((number, output::plain(name(number)?, prefix)))).collect();
+        (1..).map_while(|number| Some((number, output::enum_name(name(number)?, prefix)))).collect();
     let text = text.trim().to_lowercase().replace('_', "-");
     match known.iter().find(|(_, known)| *known == text) {
         Some((number, _)) => Ok(*number),
@@ -136,12 +140,14 @@ pub(super) fn named(text: &str, prefix: &str, name: fn(i32) -> Option<&'static s
 }
 
 fn definition(text: &str) -> Result<v1::Register, String> {
-    let Defined { code, name, public, closed, services, column } =
+    let RegisterFile { code, name, public, closed, services, column } =
         toml::from_str(text).map_err(|error| error.to_string())?;
     let columns = column.into_iter().map(|column| {
         Ok(v1::RegisterColumn {
-            kind: named(&column.kind, "COLUMN_KIND_", |n| Some(ColumnKind::try_from(n).ok()?.as_str_name()))?,
-            source: named(&column.source, "COLUMN_SOURCE_", |n| {
+            kind: parse_enum(&column.kind, "COLUMN_KIND_", |n| {
+                Some(ColumnKind::try_from(n).ok()?.as_str_name())
+            })?,
+            source: parse_enum(&column.source, "COLUMN_SOURCE_", |n| {
                 Some(ColumnSource::try_from(n).ok()?.as_str_name())
             })?,
             code: column.code,
@@ -154,15 +160,16 @@ fn definition(text: &str) -> Result<v1::Register, String> {
     Ok(v1::Register { code, name, public, closed, columns, services, revision: 0, entries: 0 })
 }
 
-fn faulty(path: &Path, cause: impl std::fmt::Display) -> Failure {
+fn path_error(path: &Path, cause: impl std::fmt::Display) -> Failure {
     Failure::Usage(format!("{}: {cause}", path.display()))
 }
 
 /// Formats an entry's values in column order, one per line.
 fn values(register: Option<&v1::Register>, values: &BTreeMap<String, String>) -> String {
     let columns = register.iter().flat_map(|register| &register.columns);
-    let told = columns.filter_map(|column| Some(format!("{}: {}", column.name, values.get(&column.code)?)));
-    told.collect::<Vec<_>>().join("\n")
+    let rendered =
+        columns.filter_map(|column| Some(format!("{}: {}", column.name, values.get(&column.code)?)));
+    rendered.collect::<Vec<_>>().join("\n")
 }
 
 fn entries(register: Option<&v1::Register>, entries: &[v1::RegisterEntry], next: &str) -> String {
@@ -178,8 +185,8 @@ pub async fn register(session: &Session, command: RegisterCommand) -> Result<(),
     let (format, meta, read) = (session.format, session.meta(), session.read());
     match command {
         RegisterCommand::Put { file } => {
-            let text = read_text(&file, FILE_MAX).map_err(|error| faulty(&file, error))?;
-            let register = definition(&text).map_err(|cause| faulty(&file, cause))?;
+            let text = read_text(&file, FILE_MAX).map_err(|error| path_error(&file, error))?;
+            let register = definition(&text).map_err(|cause| path_error(&file, cause))?;
             let done = format!("register {} is as the file says", register.code);
             let response = session.call(v1::PutRegisterRequest { meta, register: Some(register) }).await?;
             output::print(format, &response, |_| done);
@@ -245,7 +252,7 @@ pub async fn register(session: &Session, command: RegisterCommand) -> Result<(),
                             .unwrap_or_default();
                         let values = values(r.register.as_ref(), &change.values);
                         [
-                            output::moment(change.time.as_ref()),
+                            output::timestamp(change.time.as_ref()),
                             by,
                             change.kind.clone(),
                             change.reason.clone(),
@@ -273,7 +280,8 @@ pub async fn register(session: &Session, command: RegisterCommand) -> Result<(),
             });
         }
         RegisterCommand::Strike { register, number, reason } => {
-            session.ask(&format!("Strike entry {number} out of {register}? It cannot be brought back."))?;
+            session
+                .confirm(&format!("Strike entry {number} out of {register}? It cannot be brought back."))?;
             let request = v1::StrikeRegisterEntryRequest { meta, register, number, reason };
             output::print(format, &session.call(request).await?, |_| format!("entry {number} is struck out"));
         }
@@ -285,9 +293,9 @@ pub async fn guide(session: &Session, command: GuideCommand) -> Result<(), Failu
     let (format, meta, read) = (session.format, session.meta(), session.read());
     match command {
         GuideCommand::Put { file, service } => {
-            let text = read_text(&file, FILE_MAX).map_err(|error| faulty(&file, error))?;
+            let text = read_text(&file, FILE_MAX).map_err(|error| path_error(&file, error))?;
             if text.trim().is_empty() {
-                return Err(faulty(&file, "it is empty; `oknoctl guide remove` takes a guide away"));
+                return Err(path_error(&file, "it is empty; `oknoctl guide remove` takes a guide away"));
             }
             let response = session.call(v1::PutGuideRequest { meta, service, text, revision: None }).await?;
             output::print(format, &response, |r| {
@@ -295,7 +303,7 @@ pub async fn guide(session: &Session, command: GuideCommand) -> Result<(), Failu
             });
         }
         GuideCommand::Remove { service } => {
-            session.ask("Take the guide away?")?;
+            session.confirm("Take the guide away?")?;
             let request = v1::PutGuideRequest { meta, service, text: String::new(), revision: None };
             output::print(format, &session.call(request).await?, |_| "the guide is gone".to_owned());
         }
@@ -317,12 +325,12 @@ pub async fn guide(session: &Session, command: GuideCommand) -> Result<(), Failu
                     .guides
                     .iter()
                     .flat_map(|guide| guide.articles.iter().map(move |article| (guide, article)));
-                let told = articles.map(|(guide, article)| {
+                let rendered = articles.map(|(guide, article)| {
                     let service = if guide.service.is_empty() { "all services" } else { &guide.service };
-                    let kind = output::plain(ArticleKind::as_str_name(&article.kind()), "ARTICLE_KIND_");
+                    let kind = output::enum_name(ArticleKind::as_str_name(&article.kind()), "ARTICLE_KIND_");
                     format!("{service}, {kind}: {}\n  {}\n", article.title, article.lines.join("\n  "))
                 });
-                told.collect()
+                rendered.collect()
             });
         }
     }
@@ -343,8 +351,8 @@ mod tests {
             register.public
                 && register.columns.iter().any(|column| column.source() == ColumnSource::ResultDate)
         );
-        let told = definition(&text.replace("result-date", "result-day")).expect_err("misspelt");
-        assert!(told.contains("result-day") && told.contains("applicant-name"), "{told}");
+        let rendered = definition(&text.replace("result-date", "result-day")).expect_err("misspelt");
+        assert!(rendered.contains("result-day") && rendered.contains("applicant-name"), "{rendered}");
         assert!(definition(&text.replace("public =", "pubilc =")).expect_err("misspelt").contains("pubilc"));
     }
 }

@@ -3,7 +3,7 @@
 
 use super::{
     Failure, Session,
-    output::{self, moment, table},
+    output::{self, table, timestamp},
 };
 use clap::{Args, Subcommand, ValueEnum};
 use okno_client::{CallOptions, v1};
@@ -41,13 +41,13 @@ pub enum ReportCommand {
     },
     /// Recompute a period from each node's journal and compare it with the node's stored facts; exit code 1
     /// if they differ
-    Verify(Days),
+    Verify(PeriodArgs),
     /// Export the journal events on which reports are based, one JSON object per line, without personal data
     Export,
     /// Validate a report definition, plan, schedule or partner grant, and store it in the cluster
     Put {
         #[arg(value_enum)]
-        kind: Sort,
+        kind: SettingKind,
         file: PathBuf,
         /// Validate the file without storing it
         #[arg(long)]
@@ -56,20 +56,20 @@ pub enum ReportCommand {
     /// Delete a stored report definition, plan, schedule or partner grant
     Remove {
         #[arg(value_enum)]
-        kind: Sort,
+        kind: SettingKind,
         code: String,
     },
     /// List the stored files of a kind, with the delivery status of scheduled e-mails; with a code, print
     /// that file as it was loaded
     Files {
         #[arg(value_enum)]
-        kind: Sort,
+        kind: SettingKind,
         code: Option<String>,
     },
 }
 
 #[derive(Debug, Args)]
-pub struct Days {
+pub struct PeriodArgs {
     /// First day; defaults to the start of the month of the last day
     #[arg(long)]
     from: Option<String>,
@@ -83,7 +83,7 @@ pub struct Query {
     /// Code of the report
     report: String,
     #[command(flatten)]
-    days: Days,
+    days: PeriodArgs,
     /// Dimensions to group by instead of the report's default, e.g. office,month; or none for the total only
     #[arg(long, value_delimiter = ',')]
     by: Vec<String>,
@@ -102,20 +102,20 @@ pub enum FileFormat {
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
-pub enum Sort {
+pub enum SettingKind {
     Report,
     Plan,
     Schedule,
     Partner,
 }
 
-impl From<Sort> for i32 {
-    fn from(sort: Sort) -> Self {
-        Self::from(match sort {
-            Sort::Report => v1::ReportSettingKind::Report,
-            Sort::Plan => v1::ReportSettingKind::Plan,
-            Sort::Schedule => v1::ReportSettingKind::Schedule,
-            Sort::Partner => v1::ReportSettingKind::Partner,
+impl From<SettingKind> for i32 {
+    fn from(setting_kind: SettingKind) -> Self {
+        Self::from(match setting_kind {
+            SettingKind::Report => v1::ReportSettingKind::Report,
+            SettingKind::Plan => v1::ReportSettingKind::Plan,
+            SettingKind::Schedule => v1::ReportSettingKind::Schedule,
+            SettingKind::Partner => v1::ReportSettingKind::Partner,
         })
     }
 }
@@ -129,7 +129,7 @@ fn filter(text: &str) -> Result<v1::ReportFilter, String> {
 }
 
 impl Query {
-    fn wire(self) -> Option<v1::ReportQuery> {
+    fn into_proto(self) -> Option<v1::ReportQuery> {
         let (from, to) = (self.days.from.unwrap_or_default(), self.days.to.unwrap_or_default());
         Some(v1::ReportQuery { report: self.report, from, to, group: self.by, filters: self.only })
     }
@@ -150,20 +150,20 @@ pub async fn run(session: &Session, command: ReportCommand) -> Result<(), Failur
         ReportCommand::Show(query) => {
             output::print(
                 format,
-                &session.call(v1::GetReportRequest { read, query: query.wire() }).await?,
-                shown,
+                &session.call(v1::GetReportRequest { read, query: query.into_proto() }).await?,
+                report_table,
             );
         }
         ReportCommand::Save { query, file, format } => save(session, query, file, format).await?,
         ReportCommand::Open { query, column, limit } => {
             let request = v1::ListReportFactsRequest {
                 read,
-                query: query.wire(),
+                query: query.into_proto(),
                 column,
                 page_size: 500,
                 ..Default::default()
             };
-            output::print(format, &every_page!(session, request, facts, at_most limit), opened);
+            output::print(format, &every_page!(session, request, facts, at_most limit), drill_down);
         }
         ReportCommand::Verify(days) => verify(session, days).await?,
         ReportCommand::Export => {
@@ -179,10 +179,11 @@ pub async fn run(session: &Session, command: ReportCommand) -> Result<(), Failur
             }
         }
         ReportCommand::Put { kind, file, dry_run } => {
-            let wrong = |what: String| Failure::Usage(format!("{}: {what}", file.display()));
-            let text = okno_settings::read_text(&file, FILE_MAX).map_err(|error| wrong(error.to_string()))?;
+            let usage_error = |what: String| Failure::Usage(format!("{}: {what}", file.display()));
+            let text =
+                okno_settings::read_text(&file, FILE_MAX).map_err(|error| usage_error(error.to_string()))?;
             if text.trim().is_empty() {
-                return Err(wrong("it is empty".to_owned()));
+                return Err(usage_error("it is empty".to_owned()));
             }
             let request = v1::PutReportSettingRequest {
                 meta: session.meta(),
@@ -191,8 +192,8 @@ pub async fn run(session: &Session, command: ReportCommand) -> Result<(), Failur
                 text,
                 dry_run,
             };
-            let said = if dry_run { "is good; nothing was loaded" } else { "is loaded" };
-            output::print(format, &session.call(request).await?, |put| format!("{} {said}", put.code));
+            let message = if dry_run { "is good; nothing was loaded" } else { "is loaded" };
+            output::print(format, &session.call(request).await?, |put| format!("{} {message}", put.code));
         }
         ReportCommand::Remove { kind, code } => {
             let request = v1::PutReportSettingRequest {
@@ -207,7 +208,7 @@ pub async fn run(session: &Session, command: ReportCommand) -> Result<(), Failur
             let all = session.call(v1::ListReportSettingsRequest { read, kind: kind.into() }).await?;
             let Some(code) = code else {
                 output::print(format, &all, |all| {
-                    table(["CODE", "CHANGED", "SENT UNTIL", "LETTERS"], all.settings.iter().map(filed))
+                    table(["CODE", "CHANGED", "SENT UNTIL", "LETTERS"], all.settings.iter().map(setting_row))
                 });
                 return Ok(());
             };
@@ -221,9 +222,9 @@ pub async fn run(session: &Session, command: ReportCommand) -> Result<(), Failur
     Ok(())
 }
 
-fn filed(one: &v1::ReportSetting) -> [String; 4] {
+fn setting_row(one: &v1::ReportSetting) -> [String; 4] {
     let changed =
-        if one.changed_at.is_some() { moment(one.changed_at.as_ref()) } else { "shipped".to_owned() };
+        if one.changed_at.is_some() { timestamp(one.changed_at.as_ref()) } else { "shipped".to_owned() };
     [one.code.clone(), changed, one.sent_until.clone(), one.fate.clone()]
 }
 
@@ -236,16 +237,16 @@ fn number(value: Option<f64>, column: &v1::ReportColumn) -> String {
     value.map_or_else(|| "-".to_owned(), |value| format!("{value:.digits$}"))
 }
 
-fn shown(report: &v1::GetReportResponse) -> String {
+fn report_table(report: &v1::GetReportResponse) -> String {
     let info = report.report.clone().unwrap_or_default();
     let mut rows = comfy_table::Table::new();
     let codes = report.group.iter().map(|one| &one.code).chain(info.columns.iter().map(|one| &one.code));
     rows.load_preset(comfy_table::presets::NOTHING).set_header(codes);
     for row in report.rows.iter().chain(&report.total) {
-        let keys = (0..report.group.len()).map(|place| match row.keys.get(place) {
+        let keys = (0..report.group.len()).map(|index| match row.keys.get(index) {
             Some(key) if key.key.is_empty() => "-",
             Some(key) => key.key.as_str(),
-            None if place == 0 => "total",
+            None if index == 0 => "total",
             None => "",
         });
         let cells = row.cells.iter().zip(&info.columns).map(|(cell, column)| number(cell.value, column));
@@ -256,7 +257,7 @@ fn shown(report: &v1::GetReportResponse) -> String {
             "\n{} was corrected after it was over: {} facts, the last at {}",
             one.day,
             one.facts,
-            moment(one.last_at.as_ref())
+            timestamp(one.last_at.as_ref())
         )
     });
     format!(
@@ -269,10 +270,10 @@ fn shown(report: &v1::GetReportResponse) -> String {
     )
 }
 
-fn opened(opened: &v1::ListReportFactsResponse) -> String {
-    let column = opened.column.clone().unwrap_or_default();
+fn drill_down(drill_down: &v1::ListReportFactsResponse) -> String {
+    let column = drill_down.column.clone().unwrap_or_default();
     let key = |key: &Option<v1::ReportKey>| key.as_ref().map(|key| key.key.clone()).unwrap_or_default();
-    let rows = opened.facts.iter().map(|fact| {
+    let rows = drill_down.facts.iter().map(|fact| {
         let names = [&fact.case_number, &fact.case_id, &fact.ticket, &fact.complaint_id];
         [
             format!("{}{}", fact.day, if fact.late { " (told later)" } else { "" }),
@@ -284,7 +285,7 @@ fn opened(opened: &v1::ListReportFactsResponse) -> String {
         ]
     });
     let rows = table(["DAY", "WHAT", "OFFICE", "SERVICE", "OFFICER", "VALUE"], rows);
-    format!("{rows}\n{} of {}", opened.facts.len(), opened.total)
+    format!("{rows}\n{} of {}", drill_down.facts.len(), drill_down.total)
 }
 
 async fn save(
@@ -301,7 +302,7 @@ async fn save(
         Some(FileFormat::PlainCsv) => v1::ReportFormat::PlainCsv,
     };
     let request =
-        v1::GetReportFileRequest { read: session.read(), query: query.wire(), format: format.into() };
+        v1::GetReportFileRequest { read: session.read(), query: query.into_proto(), format: format.into() };
     let mut made = session.call(request).await?;
     let file = file.unwrap_or_else(|| made.name.replace('/', "_").into());
     let written = std::fs::File::create_new(&file)
@@ -312,10 +313,10 @@ async fn save(
 }
 
 /// Verifies the stored facts on every endpoint, or only on `--node`, because each node derives its own.
-async fn verify(session: &Session, days: Days) -> Result<(), Failure> {
+async fn verify(session: &Session, days: PeriodArgs) -> Result<(), Failure> {
     let (from, to) = (days.from.unwrap_or_default(), days.to.unwrap_or_default());
     let endpoints = session.endpoint().map_or(0..session.client.endpoints().count(), |one| one..one + 1);
-    let (mut broken, mut unasked) = (false, None);
+    let (mut broken, mut first_error) = (false, None);
     for endpoint in endpoints {
         let request = v1::CheckFiguresRequest {
             read: session.read(),
@@ -326,9 +327,9 @@ async fn verify(session: &Session, days: Days) -> Result<(), Failure> {
         match verify_at(session, endpoint, request).await {
             Ok(all) => {
                 broken |= !all.differences.is_empty();
-                output::print_line(session.format, &all, |all| Some(verified(all)));
+                output::print_line(session.format, &all, |all| Some(verify_summary(all)));
             }
-            Err(failure) => unasked = unasked.or(Some(failure)),
+            Err(failure) => first_error = first_error.or(Some(failure)),
         }
     }
     if broken {
@@ -336,7 +337,7 @@ async fn verify(session: &Session, days: Days) -> Result<(), Failure> {
             "figures differ from the journal; the node computes them anew by itself".to_owned(),
         ));
     }
-    unasked.map_or(Ok(()), Err)
+    first_error.map_or(Ok(()), Err)
 }
 
 async fn verify_at(
@@ -356,17 +357,17 @@ async fn verify_at(
     }
 }
 
-fn verified(all: &v1::CheckFiguresResponse) -> String {
+fn verify_summary(all: &v1::CheckFiguresResponse) -> String {
     let days = all.differences.iter().map(|one| {
         format!(
             "\n  {}: {} facts are only kept, {} only in the journal",
             one.day, one.only_kept, one.only_in_journal
         )
     });
-    let verdict = if all.differences.is_empty() { "equal" } else { "different" };
+    let result = if all.differences.is_empty() { "equal" } else { "different" };
     let node = all.meta.as_ref().map_or(0, |meta| meta.served_by);
     format!(
-        "node {node}: {} facts from {} entries of the journal: {verdict}{}",
+        "node {node}: {} facts from {} entries of the journal: {result}{}",
         all.facts,
         all.entries,
         days.collect::<String>()

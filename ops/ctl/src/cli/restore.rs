@@ -4,13 +4,13 @@
 use super::{
     Failure,
     backup::identities,
-    output::{self, Format, facts},
+    output::{self, Format, key_values},
     progress::Bar,
 };
 use clap::Args;
 use okno_ops::{
     backup::{
-        moment,
+        format_time,
         restore::{Plan, Until, restore},
         target::Target,
     },
@@ -97,13 +97,13 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 "index": restored.index,
                 "term": restored.term,
                 "time_ms": restored.time_ms,
-                "time": moment(restored.time_ms),
+                "time": format_time(restored.time_ms),
                 "chain": hex::encode(restored.chain),
                 "digest": hex::encode(restored.digest),
                 "from_cluster": restored.from_cluster,
                 "cluster": restored.cluster,
                 "generation": restored.generation,
-                "generation_forgotten": restored.forgotten,
+                "generation_forgotten": restored.unrecorded,
                 "level": restored.level,
                 "replayed": restored.replayed,
                 "blobs": restored.blobs,
@@ -113,23 +113,23 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
             .to_string(),
         ),
         Format::Table => {
-            output::line(&facts([
+            output::line(&key_values([
                 (
                     "restored from",
                     format!("backup {} and {} archived entries", restored.backup, restored.replayed),
                 ),
                 ("up to entry", format!("{} (term {})", restored.index, restored.term)),
-                ("up to", moment(restored.time_ms)),
+                ("up to", format_time(restored.time_ms)),
                 ("digest", hex::encode(restored.digest)),
                 ("new cluster", format!("{}, generation {}", restored.cluster, restored.generation)),
             ]));
             if restored.archive_ended {
                 output::line("the archive ends before the moment asked for: what came between is not in it");
             }
-            if let Some(advice) = raise_first(restored.level) {
+            if let Some(advice) = raise_level_advice(restored.level) {
                 output::line(&advice);
             }
-            if restored.forgotten {
+            if restored.unrecorded {
                 output::line(
                     "the target cannot be written: another restore from it would give the same numbers of cases and tickets again",
                 );
@@ -153,7 +153,7 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
 /// Returns advice to raise the feature level before the offices open, if the restored cluster is below this
 /// binary's level. A lower level may not account for the numbers issued after the restore point, and would
 /// issue them again.
-pub fn raise_first(level: u32) -> Option<String> {
+pub fn raise_level_advice(level: u32) -> Option<String> {
     (level < FEATURE_LEVEL).then(|| {
         format!(
             "the cluster is at feature level {level}: say `oknoctl level raise` before the offices open, or numbers of tickets that \

@@ -32,7 +32,7 @@ use tokio::{runtime::Handle, task::JoinSet};
 
 /// The number of concurrent uploads. It is enough to overlap decryption, sending and the node's fsyncs, while
 /// leaving most of the node's capacity to the offices.
-const AT_ONCE: usize = 4;
+const CONCURRENCY: usize = 4;
 /// The maximum number of bytes per upload call. A node may set a lower limit.
 const PIECE_MAX: u64 = 512 * 1024;
 
@@ -56,21 +56,23 @@ pub struct RestoreFilesArgs {
 struct Missing {
     node: u64,
     endpoint: Option<usize>,
-    named: u64,
+    referenced: u64,
     piece: u64,
     /// The missing files, newest first.
     files: Vec<MissingFile>,
 }
 
 async fn missing(session: &Session) -> Result<Missing, Failure> {
-    let mut all = Missing { node: 0, endpoint: session.endpoint(), named: 0, piece: 0, files: Vec::new() };
+    let mut all =
+        Missing { node: 0, endpoint: session.endpoint(), referenced: 0, piece: 0, files: Vec::new() };
     let mut after = String::new();
     loop {
         let options = CallOptions { endpoint: all.endpoint, ..CallOptions::default() };
         let answer = session.client.call_with(ListMissingFilesRequest { after }, options).await?;
         let page = answer.response;
         (all.node, all.endpoint) = (page.served_by, Some(answer.endpoint));
-        (all.named, all.piece) = (all.named + page.looked_at, page.piece_bytes_max.clamp(1, PIECE_MAX));
+        (all.referenced, all.piece) =
+            (all.referenced + page.looked_at, page.piece_bytes_max.clamp(1, PIECE_MAX));
         all.files.extend(page.files);
         after = page.next;
         if after.is_empty() {
@@ -82,20 +84,22 @@ async fn missing(session: &Session) -> Result<Missing, Failure> {
 
 /// Implements `oknoctl backup missing-files`: prints the ids of the files that a node is missing.
 pub async fn list(session: &Session) -> Result<(), Failure> {
-    let Missing { node, named, files, .. } = missing(session).await?;
+    let Missing { node, referenced, files, .. } = missing(session).await?;
     let ids: Vec<&str> = files.iter().map(|file| file.id.as_str()).collect();
     match session.format {
-        Format::Json => output::line(&json!({"node_id": node, "named": named, "missing": ids}).to_string()),
+        Format::Json => {
+            output::line(&json!({"node_id": node, "named": referenced, "missing": ids}).to_string())
+        }
         Format::Table => {
             ids.iter().for_each(|id| output::line(id));
-            output::line(&format!("node {node} lacks {} of {named} files", ids.len()));
+            output::line(&format!("node {node} lacks {} of {referenced} files", ids.len()));
         }
     }
     Ok(())
 }
 
 /// Uploads files from a backup target to one node.
-struct Way {
+struct Uploader {
     folders: Vec<Folder>,
     identities: Identities,
     client: Client,
@@ -105,30 +109,30 @@ struct Way {
 }
 
 /// The number of bytes uploaded for a file, or the reason why the target cannot supply it.
-type Brought = Result<u64, String>;
+type UploadResult = Result<u64, String>;
 
-impl Way {
+impl Uploader {
     /// Finds the file with the id `name` on the target and uploads it. Blocks the thread.
     ///
     /// The outer error is one that every other file would hit too: a failure of the node, or a missing
     /// decryption key.
-    fn bring(&self, name: &str) -> Result<Brought, Failure> {
+    fn upload(&self, name: &str) -> Result<UploadResult, Failure> {
         let mut id: Id = [0; 32];
         hex::decode_to_slice(name, &mut id)
             .map_err(|_| Failure::Broken(format!("{name:?} is no file's id")))?;
-        let mut brought = Err("is not on the target".to_owned());
+        let mut restored = Err("is not on the target".to_owned());
         for folder in &self.folders {
-            for place in files::places(folder, &id)? {
-                if brought.is_err() {
-                    brought = self.send(&place, &id)?;
+            for path in files::locations(folder, &id)? {
+                if restored.is_err() {
+                    restored = self.send(&path, &id)?;
                 }
             }
         }
-        Ok(brought)
+        Ok(restored)
     }
 
-    fn send(&self, place: &Path, id: &Id) -> Result<Brought, Failure> {
-        let mut plain = match files::open(place, &self.identities) {
+    fn send(&self, path: &Path, id: &Id) -> Result<UploadResult, Failure> {
+        let mut plain = match files::open(path, &self.identities) {
             Err(error @ okno_ops::backup::BackupError::Refused(_)) if self.identities.is_empty() => {
                 return Err(error.into());
             }
@@ -139,12 +143,12 @@ impl Way {
         loop {
             let mut data = Vec::new();
             if let Err(error) = plain.by_ref().take(self.piece).read_to_end(&mut data) {
-                return Ok(Err(format!("{} cannot be read: {error}", place.display())));
+                return Ok(Err(format!("{} cannot be read: {error}", path.display())));
             }
             hash.update(&data);
             let (bytes, last) = (data.len() as u64, (data.len() as u64) < self.piece);
             if last && Id::from(hash.clone().finalize()) != *id {
-                return Ok(Err(format!("{} does not match its SHA-256", place.display())));
+                return Ok(Err(format!("{} does not match its SHA-256", path.display())));
             }
             let request = ReturnFileRequest { id: hex::encode(id), offset, data: data.into(), last };
             let options = CallOptions { endpoint: self.endpoint, ..CallOptions::default() };
@@ -162,52 +166,52 @@ pub async fn run(session: &Session, args: RestoreFilesArgs) -> Result<(), Failur
     let folders = target.clusters()?.into_iter().map(|cluster| target.folder(cluster)).collect();
     let identities = identities(args.secret.as_ref())?;
     let begun = Instant::now();
-    let Missing { node, endpoint, named, piece, files } = missing(session).await?;
+    let Missing { node, endpoint, referenced, piece, files } = missing(session).await?;
     let (client, runtime) = (session.client.clone(), Handle::current());
-    let way = Arc::new(Way { folders, identities, client, endpoint, piece, runtime });
+    let uploader = Arc::new(Uploader { folders, identities, client, endpoint, piece, runtime });
     let (bar, total) = (Bar::new(session.format), files.len() as u64);
     let (mut files, mut running) = (files.into_iter(), JoinSet::new());
-    let (mut brought, mut bytes, mut left, mut ended) = (0_u64, 0, Vec::new(), None);
+    let (mut restored, mut bytes, mut left, mut fatal) = (0_u64, 0, Vec::new(), None);
     loop {
         // After a failure, start no new uploads but wait for the running ones, which need this runtime to
         // finish.
-        while ended.is_none()
-            && running.len() < AT_ONCE
+        while fatal.is_none()
+            && running.len() < CONCURRENCY
             && let Some(MissingFile { id, .. }) = files.next()
         {
-            let way = Arc::clone(&way);
-            running.spawn_blocking(move || way.bring(&id).map(|brought| (id, brought)));
+            let uploader = Arc::clone(&uploader);
+            running.spawn_blocking(move || uploader.upload(&id).map(|restored| (id, restored)));
         }
         let Some(done) = running.join_next().await else { break };
         match done.unwrap_or_else(|error| Err(Failure::Broken(error.to_string()))) {
-            Ok((_, Ok(size))) => (brought, bytes) = (brought + 1, bytes + size),
+            Ok((_, Ok(size))) => (restored, bytes) = (restored + 1, bytes + size),
             Ok((id, Err(why))) => left.push((id, why)),
-            Err(failure) => ended = ended.or(Some(failure)),
+            Err(failure) => fatal = fatal.or(Some(failure)),
         }
-        bar.show(super::progress::FILES, brought + left.len() as u64, total);
+        bar.show(super::progress::FILES, restored + left.len() as u64, total);
     }
     bar.end();
-    if let Some(failure) = ended {
+    if let Some(failure) = fatal {
         return Err(failure);
     }
     let seconds = begun.elapsed().as_secs_f64();
     match session.format {
         Format::Json => {
             let left: Vec<_> = left.iter().map(|(id, why)| json!({"id": id, "problem": why})).collect();
-            let said = json!({
-                "node_id": node, "named": named, "brought": brought, "bytes": bytes, "seconds": seconds, "left": left,
+            let summary = json!({
+                "node_id": node, "named": referenced, "brought": restored, "bytes": bytes, "seconds": seconds, "left": left,
             });
-            output::line(&said.to_string());
+            output::line(&summary.to_string());
         }
         Format::Table => {
             left.iter().for_each(|(id, why)| output::line(&format!("file {id}: {why}")));
             output::line(&format!(
-                "node {node} was given {brought} files, {bytes} bytes, in {seconds:.0} s; the other members fetch them from it"
+                "node {node} was given {restored} files, {bytes} bytes, in {seconds:.0} s; the other members fetch them from it"
             ));
         }
     }
     match left.len() {
         0 => Ok(()),
-        count => Err(Failure::Broken(format!("{count} of {named} files could not be brought back"))),
+        count => Err(Failure::Broken(format!("{count} of {referenced} files could not be brought back"))),
     }
 }

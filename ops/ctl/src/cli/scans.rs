@@ -3,7 +3,7 @@
 use super::{
     Failure, Session, cases,
     output::{self, table},
-    signatures::word,
+    signatures::check_label,
 };
 use clap::{Args, Subcommand};
 use okno_client::v1::{
@@ -22,34 +22,34 @@ pub enum ScanCommand {
     /// Append all pages of the given files to a document
     Add {
         #[command(flatten)]
-        place: Place,
+        place: DocumentRef,
         /// File ids as printed by `file put`, each with an optional display name
-        #[arg(required = true, value_name = "ID[=NAME]", value_parser = named)]
+        #[arg(required = true, value_name = "ID[=NAME]", value_parser = parse_named_file)]
         files: Vec<NamedFile>,
     },
     /// Rotate, reorder and remove pages
     Arrange {
         #[command(flatten)]
-        place: Place,
+        place: DocumentRef,
         /// The pages to keep, by their current numbers and in their new order, each with an optional
         /// clockwise rotation, e.g. 2 1:90
-        #[arg(required = true, value_name = "PAGE[:DEGREES]", value_parser = turned)]
+        #[arg(required = true, value_name = "PAGE[:DEGREES]", value_parser = parse_page)]
         pages: Vec<(usize, u32)>,
     },
     /// Combine a document's pages into one file that can be sent and signed
     Compose {
         #[command(flatten)]
-        place: Place,
+        place: DocumentRef,
     },
     /// Attach a detached signature to a file of a document
-    Sign(Signed),
+    Sign(SignArgs),
     /// Certify that the scan matches the paper original, with your signature over the file that `compose`
     /// prints
-    Certify(Signed),
+    Certify(SignArgs),
 }
 
 #[derive(Debug, Args)]
-pub struct Place {
+pub struct DocumentRef {
     /// Case id, or the case number on the receipt
     case: String,
     /// Number of the document in the case
@@ -57,24 +57,24 @@ pub struct Place {
 }
 
 #[derive(Debug, Args)]
-pub struct Signed {
+pub struct SignArgs {
     #[command(flatten)]
-    place: Place,
+    place: DocumentRef,
     /// Id of the signed file
     #[arg(long, value_name = "ID")]
     signs: String,
     /// Id of the signature file
-    #[arg(long, value_name = "ID[=NAME]", value_parser = named)]
+    #[arg(long, value_name = "ID[=NAME]", value_parser = parse_named_file)]
     signature: NamedFile,
 }
 
 #[allow(clippy::unnecessary_wraps, reason = "clap wants a parser that can fail")]
-fn named(text: &str) -> Result<NamedFile, String> {
+fn parse_named_file(text: &str) -> Result<NamedFile, String> {
     let (id, name) = text.split_once('=').unwrap_or((text, ""));
     Ok(NamedFile { id: id.to_owned(), name: name.to_owned() })
 }
 
-fn turned(text: &str) -> Result<(usize, u32), String> {
+fn parse_page(text: &str) -> Result<(usize, u32), String> {
     let (page, degrees) = text.split_once(':').unwrap_or((text, "0"));
     let degrees = degrees.parse::<i32>().ok().map(|degrees| degrees.rem_euclid(360).unsigned_abs());
     page.parse().ok().zip(degrees).ok_or_else(|| "expected a page's number, such as 2 or 2:90".to_owned())
@@ -84,16 +84,16 @@ pub async fn run(session: &Session, command: ScanCommand) -> Result<(), Failure>
     let meta = session.meta();
     match command {
         ScanCommand::List { case } => {
-            let response = list(session, cases::by_id(session, case).await?).await?;
+            let response = list(session, cases::resolve_case_id(session, case).await?).await?;
             output::print(session.format, &response, scans);
         }
-        ScanCommand::Add { place: Place { case, document }, files } => {
-            let case_id = cases::by_id(session, case).await?;
+        ScanCommand::Add { place: DocumentRef { case, document }, files } => {
+            let case_id = cases::resolve_case_id(session, case).await?;
             let response = session.call(AddScanRequest { meta, case_id, document, files }).await?;
             output::print(session.format, &response, |r| format!("added; revision {}", r.revision));
         }
-        ScanCommand::Arrange { place: Place { case, document }, pages } => {
-            let case_id = cases::by_id(session, case).await?;
+        ScanCommand::Arrange { place: DocumentRef { case, document }, pages } => {
+            let case_id = cases::resolve_case_id(session, case).await?;
             let all = list(session, case_id.clone()).await?.scans;
             let scan = all.into_iter().find(|scan| scan.document == document).unwrap_or_default();
             let page = |&(number, degrees): &(usize, u32)| {
@@ -109,25 +109,25 @@ pub async fn run(session: &Session, command: ScanCommand) -> Result<(), Failure>
             let response = session.call(request).await?;
             output::print(session.format, &response, |r| format!("arranged; revision {}", r.revision));
         }
-        ScanCommand::Compose { place: Place { case, document } } => {
-            let case_id = cases::by_id(session, case).await?;
+        ScanCommand::Compose { place: DocumentRef { case, document } } => {
+            let case_id = cases::resolve_case_id(session, case).await?;
             let response = session.call(ComposeScanRequest { meta, case_id, document }).await?;
             output::print(session.format, &response, |r| r.whole.clone().unwrap_or_default().id);
         }
-        ScanCommand::Sign(Signed { place: Place { case, document }, signs, signature }) => {
-            let (case_id, signature) = (cases::by_id(session, case).await?, Some(signature));
+        ScanCommand::Sign(SignArgs { place: DocumentRef { case, document }, signs, signature }) => {
+            let (case_id, signature) = (cases::resolve_case_id(session, case).await?, Some(signature));
             let response =
                 session.call(AttachSignatureRequest { meta, case_id, document, signs, signature }).await?;
             output::print(session.format, &response, |r| {
-                format!("attached; the signature is {}", word(r.check()))
+                format!("attached; the signature is {}", check_label(r.check()))
             });
         }
-        ScanCommand::Certify(Signed { place: Place { case, document }, signs, signature }) => {
-            let (case_id, signature) = (cases::by_id(session, case).await?, Some(signature));
+        ScanCommand::Certify(SignArgs { place: DocumentRef { case, document }, signs, signature }) => {
+            let (case_id, signature) = (cases::resolve_case_id(session, case).await?, Some(signature));
             let response =
                 session.call(CertifyScanRequest { meta, case_id, document, signs, signature }).await?;
             output::print(session.format, &response, |r| {
-                format!("certified; the signature is {}", word(r.check()))
+                format!("certified; the signature is {}", check_label(r.check()))
             });
         }
     }
@@ -144,7 +144,7 @@ fn scans(response: &ListScansResponse) -> String {
         let certifier = scan
             .certified
             .as_ref()
-            .and_then(|certified| Some((certified.by.as_ref()?, word(certified.check()))));
+            .and_then(|certified| Some((certified.by.as_ref()?, check_label(certified.check()))));
         [
             scan.document.to_string(),
             scan.pages.len().to_string(),

@@ -19,7 +19,7 @@ use std::{
 
 /// The deadline for verifying one signature. It allows for the largest file with the slowest signing
 /// provider.
-const CHECKED_WITHIN: Duration = Duration::from_secs(300);
+const CHECK_TIMEOUT: Duration = Duration::from_secs(300);
 
 #[derive(Debug, Subcommand)]
 pub enum SignatureCommand {
@@ -40,14 +40,14 @@ pub enum SignatureCommand {
     /// Save the text to sign for a decision or request to a new file
     Text {
         #[command(flatten)]
-        about: About,
+        about: SubjectArgs,
         #[arg(long, value_name = "FILE")]
         out: PathBuf,
     },
     /// Submit your detached signature of the text saved by `signature text`
     Sign {
         #[command(flatten)]
-        about: About,
+        about: SubjectArgs,
         /// Signature file: CMS as DER, PEM or bare base64
         #[arg(long, value_name = "FILE")]
         signature: PathBuf,
@@ -63,7 +63,7 @@ pub enum SignatureCommand {
 }
 
 #[derive(Debug, Args)]
-pub struct About {
+pub struct SubjectArgs {
     /// Case id, or the case number on the receipt
     case: String,
     #[arg(value_parser = ["decision", "request"])]
@@ -75,20 +75,21 @@ pub struct About {
 pub async fn run(session: &Session, command: SignatureCommand) -> Result<(), Failure> {
     let (format, meta, read) = (session.format, session.meta(), session.read());
     match command {
-        SignatureCommand::List { case } => output::print(format, &list(session, case).await?.1, listed),
+        SignatureCommand::List { case } => {
+            output::print(format, &list(session, case).await?.1, signatures_table)
+        }
         SignatureCommand::Check { case } => return check(session, case).await,
         SignatureCommand::Export { case, out } => {
             let (_, response) = list(session, case).await?;
-            DirBuilder::new().mode(0o700).create(&out).map_err(files::of_path(&out))?;
-            for (place, one) in (1..).zip(&response.signatures) {
+            DirBuilder::new().mode(0o700).create(&out).map_err(files::path_error(&out))?;
+            for (index, one) in (1..).zip(&response.signatures) {
                 let (content, signature) =
                     (one.content.clone().unwrap_or_default(), one.signature.clone().unwrap_or_default());
                 // A file name is limited to 255 bytes. Keep the end of the name, because the extension shows
                 // the file's type.
-                let letters: Vec<char> =
-                    content.name.chars().map(|sign| if sign == '/' { '_' } else { sign }).collect();
-                let name =
-                    format!("{place}-{}", String::from_iter(&letters[letters.len().saturating_sub(60)..]));
+                let chars: Vec<char> =
+                    content.name.chars().map(|ch| if ch == '/' { '_' } else { ch }).collect();
+                let name = format!("{index}-{}", String::from_iter(&chars[chars.len().saturating_sub(60)..]));
                 for (id, name) in [(content.id, name.clone()), (signature.id, format!("{name}.sig"))] {
                     let request =
                         v1::GetFileContentRequest { id, read: session.read(), ..Default::default() };
@@ -102,7 +103,7 @@ pub async fn run(session: &Session, command: SignatureCommand) -> Result<(), Fai
         }
         SignatureCommand::Text { about, out } => {
             let (_, _, response) = statement(session, about).await?;
-            create(&out)?.write_all(response.text.as_bytes()).map_err(files::of_path(&out))?;
+            create(&out)?.write_all(response.text.as_bytes()).map_err(files::path_error(&out))?;
             output::print(format, &response, |r| format!("{}: {}", out.display(), r.title));
         }
         SignatureCommand::Sign { about, signature } => {
@@ -112,7 +113,7 @@ pub async fn run(session: &Session, command: SignatureCommand) -> Result<(), Fai
             let signature = Some(v1::NamedFile { id: file.id, name: file.name });
             let request = v1::SignStatementRequest { meta, case_id, subject, signs: statement.id, signature };
             output::print(format, &session.call(request).await?, |r| {
-                format!("signed; the signature is {}", word(r.check()))
+                format!("signed; the signature is {}", check_label(r.check()))
             });
         }
         SignatureCommand::Owner { person: person_id, snils: Some(snils) } => {
@@ -131,19 +132,20 @@ pub async fn run(session: &Session, command: SignatureCommand) -> Result<(), Fai
 
 /// Creates a new file that only its owner can read, because it will contain personal data.
 fn create(path: &Path) -> Result<std::fs::File, Failure> {
-    OpenOptions::new().write(true).create_new(true).mode(0o600).open(path).map_err(files::of_path(path))
+    OpenOptions::new().write(true).create_new(true).mode(0o600).open(path).map_err(files::path_error(path))
 }
 
 async fn list(session: &Session, case: String) -> Result<(String, v1::ListSignaturesResponse), Failure> {
-    let case_id = cases::by_id(session, case).await?;
+    let case_id = cases::resolve_case_id(session, case).await?;
     Ok((case_id.clone(), session.call(v1::ListSignaturesRequest { read: session.read(), case_id }).await?))
 }
 
 async fn statement(
     session: &Session,
-    About { case, kind, number }: About,
+    SubjectArgs { case, kind, number }: SubjectArgs,
 ) -> Result<(String, Option<v1::SignedSubject>, v1::GetStatementResponse), Failure> {
-    let (case_id, subject) = (cases::by_id(session, case).await?, Some(v1::SignedSubject { kind, number }));
+    let (case_id, subject) =
+        (cases::resolve_case_id(session, case).await?, Some(v1::SignedSubject { kind, number }));
     let request = v1::GetStatementRequest {
         unsent: None,
         read: session.read(),
@@ -164,11 +166,11 @@ async fn check(session: &Session, case: String) -> Result<(), Failure> {
             content: id(&one.content),
             signature: id(&one.signature),
         };
-        let options = CallOptions { deadline: Some(CHECKED_WITHIN), ..CallOptions::default() };
+        let options = CallOptions { deadline: Some(CHECK_TIMEOUT), ..CallOptions::default() };
         session.client.call_with(request, options).await?;
     }
     let response = session.call(v1::ListSignaturesRequest { read: None, case_id }).await?;
-    output::print(session.format, &response, listed);
+    output::print(session.format, &response, signatures_table);
     match response.signatures.iter().filter(|one| one.check() != SignatureCheck::Valid).count() {
         0 => Ok(()),
         bad => {
@@ -177,7 +179,7 @@ async fn check(session: &Session, case: String) -> Result<(), Failure> {
     }
 }
 
-pub fn word(check: SignatureCheck) -> &'static str {
+pub fn check_label(check: SignatureCheck) -> &'static str {
     match check {
         SignatureCheck::Valid => "good",
         SignatureCheck::Invalid => "bad",
@@ -185,10 +187,10 @@ pub fn word(check: SignatureCheck) -> &'static str {
     }
 }
 
-fn found(one: &CaseSignature) -> String {
+fn check_details(one: &CaseSignature) -> String {
     let finding = one.finding.clone().unwrap_or_default();
-    let mut lines = vec![word(one.check()).to_owned(), finding.why, finding.name, finding.serial];
-    lines.extend(finding.revoked_later.map(|at| format!("revoked later, {}", output::moment(Some(&at)))));
+    let mut lines = vec![check_label(one.check()).to_owned(), finding.why, finding.name, finding.serial];
+    lines.extend(finding.revoked_later.map(|at| format!("revoked later, {}", output::timestamp(Some(&at)))));
     lines.extend(
         (one.check() == SignatureCheck::Valid && !finding.revocation_checked)
             .then(|| "revocation not checked".to_owned()),
@@ -197,7 +199,7 @@ fn found(one: &CaseSignature) -> String {
     lines.join("\n")
 }
 
-fn listed(response: &v1::ListSignaturesResponse) -> String {
+fn signatures_table(response: &v1::ListSignaturesResponse) -> String {
     let named = |subject: &Option<v1::SignedSubject>| {
         subject.as_ref().map(|one| format!("{} {}", one.kind, one.number)).unwrap_or_default()
     };
@@ -215,8 +217,8 @@ fn listed(response: &v1::ListSignaturesResponse) -> String {
             one.title.clone(),
             decided(one.subject.clone()),
             one.by_name.clone(),
-            output::moment(one.at.as_ref()),
-            found(one),
+            output::timestamp(one.at.as_ref()),
+            check_details(one),
         ]
     });
     let unsigned = response

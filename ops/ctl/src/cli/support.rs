@@ -67,28 +67,28 @@ pub async fn run(session: &Session, args: SupportArgs) -> Result<(), Failure> {
         Err(error) => bundle.failed("alarms", &error.text(output::Format::Table)),
     }
     let mut answered = 0;
-    for said in fan_out::ask(session, GetStatusRequest {}).await {
-        match said.answer {
+    for reply in fan_out::call_all(session, GetStatusRequest {}).await {
+        match reply.answer {
             Ok(status) => {
                 answered += 1;
                 let folder = format!("node-{}", status.node_id);
                 bundle.add(&format!("{folder}/status.json"), &output::to_json(&status));
-                bundle.node(session, said.index, &folder).await;
+                bundle.node(session, reply.index, &folder).await;
             }
-            Err(error) => bundle.failed(&said.endpoint, &output::error_text(&error)),
+            Err(error) => bundle.failed(&reply.endpoint, &output::error_text(&error)),
         }
     }
     if answered == 0 {
         return Err(Failure::Broken(format!("no endpoint answers:\n{}", bundle.errors.trim_end())));
     }
-    for said in fan_out::ask(session, GetHealthRequest {}).await {
-        if let Ok(health) = said.answer {
+    for reply in fan_out::call_all(session, GetHealthRequest {}).await {
+        if let Ok(health) = reply.answer {
             let place = format!("node-{}/health.json", health.served_by);
             bundle.add(&place, &output::to_json(&health));
         }
     }
-    for said in fan_out::ask(session, GetDigestsRequest {}).await {
-        if let Ok(digests) = said.answer {
+    for reply in fan_out::call_all(session, GetDigestsRequest {}).await {
+        if let Ok(digests) = reply.answer {
             let place = format!("node-{}/digests.json", digests.served_by);
             bundle.add(&place, &output::to_json(&digests));
         }

@@ -247,7 +247,7 @@ fn officers_calls_are_made_with_the_officers_certificate_where_the_context_has_o
     std::fs::write(&path, text).expect("written");
     let certificate = |line: &str| {
         let cli = parse(&format!("{line} --config {}", path.display())).expect("valid");
-        let usual = cli.command.usual_identity();
+        let usual = cli.command.default_identity();
         cli.connection
             .settings(usual)
             .map(|settings| settings.tls.cert.file_name().map(|name| name.to_owned()))

@@ -19,11 +19,11 @@
 //! writer never leaves a gap silently: it resumes only after a new backup.
 
 use super::{
-    BackupError, Phase, Watch,
+    BackupError, Observer, Phase,
     crypt::{Identities, Recipients},
     manifest::Manifest,
-    objects::{self, Course},
-    target::{Folder, Held, make_folder, names, put_in_place, remove},
+    objects::{self, Progress},
+    target::{Folder, WorkLock, make_folder, names, remove, rename_durably},
 };
 use okno_storage::{
     error::StorageError,
@@ -75,7 +75,7 @@ pub trait LogSource: Send + Sync {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Header {
+pub struct SegmentHeader {
     pub format: u32,
     pub cluster: Uuid,
     pub generation: u64,
@@ -91,28 +91,29 @@ pub struct Header {
 
 /// The parsed file name of a segment.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Name {
+pub struct SegmentName {
     pub from: u64,
     pub to: u64,
     /// The first 16 hexadecimal digits of the hash chain after entry `to`.
     pub chain: String,
-    pub sealed: bool,
+    pub encrypted: bool,
 }
 
-impl Name {
+impl SegmentName {
     fn parse(text: &str) -> Option<Self> {
-        let (text, sealed) = match text.strip_suffix(".age") {
+        let (text, encrypted) = match text.strip_suffix(".age") {
             Some(text) => (text, true),
             None => (text, false),
         };
         let mut parts = text.strip_suffix(".seg")?.splitn(3, '-');
         let (from, to, chain) = (parts.next()?, parts.next()?, parts.next()?);
-        let name = Self { from: from.parse().ok()?, to: to.parse().ok()?, chain: chain.to_owned(), sealed };
+        let name =
+            Self { from: from.parse().ok()?, to: to.parse().ok()?, chain: chain.to_owned(), encrypted };
         (name.from > 0 && name.from <= name.to && chain.len() == 16).then_some(name)
     }
 
     pub fn text(&self) -> String {
-        let end = if self.sealed { ".age" } else { "" };
+        let end = if self.encrypted { ".age" } else { "" };
         format!("{:020}-{:020}-{}.seg{end}", self.from, self.to, self.chain)
     }
 }
@@ -127,11 +128,11 @@ pub fn generations(folder: &Folder) -> Result<Vec<u64>, BackupError> {
 
 /// Returns a generation's segments in log order. If several have the same first index, only the longest is
 /// returned.
-pub fn segments(folder: &Folder, generation: u64) -> Result<Vec<Name>, BackupError> {
-    let mut found: Vec<Name> =
-        names(&folder.archive(generation))?.iter().filter_map(|name| Name::parse(name)).collect();
+pub fn segments(folder: &Folder, generation: u64) -> Result<Vec<SegmentName>, BackupError> {
+    let mut found: Vec<SegmentName> =
+        names(&folder.archive(generation))?.iter().filter_map(|name| SegmentName::parse(name)).collect();
     found.sort();
-    let mut out: Vec<Name> = Vec::new();
+    let mut out: Vec<SegmentName> = Vec::new();
     for name in found {
         match out.last_mut() {
             Some(last) if last.from == name.from => *last = name,
@@ -150,9 +151,9 @@ pub struct Archived {
 
 /// The status of the archive after one [`Archiver::turn`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Turn {
+pub enum ArchiveStatus {
     /// The archive is up to date: it reaches this index, which covers everything applied when the turn began.
-    Caught(u64),
+    CaughtUp(u64),
     /// There is no backup for the archive to start from. The first backup becomes due automatically.
     NoBackup,
     /// The next entries were truncated from the log before they were archived. The archive can resume only
@@ -163,7 +164,7 @@ pub enum Turn {
 }
 
 /// The segment that is still being appended to.
-struct Open {
+struct OpenSegment {
     from: u64,
     before: [u8; 32],
     first_ms: i64,
@@ -171,9 +172,9 @@ struct Open {
     body: Vec<u8>,
     begun: Instant,
     /// The segment's current file name on the target; `None` until it is first written.
-    name: Option<Name>,
+    name: Option<SegmentName>,
     /// True if entries were added since the segment was last written.
-    grown: bool,
+    dirty: bool,
 }
 
 /// The writer of the log archive. It holds the lock for [`super::target::Work::Archive`] until it is dropped.
@@ -181,46 +182,54 @@ pub struct Archiver {
     folder: Folder,
     generation: u64,
     recipients: Recipients,
-    held: Held,
+    lock: WorkLock,
     /// The position of the last archived entry; `None` until the archive has been matched against the node's
     /// history.
     end: Option<Position>,
-    open: Option<Open>,
+    open: Option<OpenSegment>,
 }
 
 impl Archiver {
-    pub fn new(folder: Folder, generation: u64, recipients: Recipients, held: Held) -> Self {
-        Self { folder, generation, recipients, held, end: None, open: None }
+    pub fn new(folder: Folder, generation: u64, recipients: Recipients, lock: WorkLock) -> Self {
+        Self { folder, generation, recipients, lock, end: None, open: None }
     }
 
     /// Archives the entries applied since the previous call. After an error, the in-memory state is discarded
     /// and the next call rereads the target.
-    pub fn turn(&mut self, source: &dyn LogSource, watch: &dyn Watch) -> Result<Turn, BackupError> {
-        let turn = self.try_turn(source, watch);
+    pub fn turn(
+        &mut self,
+        source: &dyn LogSource,
+        observer: &dyn Observer,
+    ) -> Result<ArchiveStatus, BackupError> {
+        let turn = self.try_turn(source, observer);
         if turn.is_err() {
-            self.forget();
+            self.reset();
         }
         turn
     }
 
-    fn try_turn(&mut self, source: &dyn LogSource, watch: &dyn Watch) -> Result<Turn, BackupError> {
+    fn try_turn(
+        &mut self,
+        source: &dyn LogSource,
+        observer: &dyn Observer,
+    ) -> Result<ArchiveStatus, BackupError> {
         let applied = source.applied();
         if self.end.is_none()
-            && let Some(turn) = self.join(source, applied)?
+            && let Some(turn) = self.find_resume_point(source, applied)?
         {
             return Ok(turn);
         }
-        let Some(mut end) = self.end else { return Ok(Turn::Caught(applied)) };
+        let Some(mut end) = self.end else { return Ok(ArchiveStatus::CaughtUp(applied)) };
         while end.index < applied {
-            watch.step("entries")?;
+            observer.step("entries")?;
             let to = applied.min(end.index + ENTRIES);
             let entries = source.entries(end.index + 1, to + 1, ENTRIES_BYTES)?;
             let positions = source.positions(end.index, entries.len())?;
             if entries.first().is_none_or(|e| e.index != end.index + 1) || positions.len() != entries.len() {
-                self.write(watch)?;
-                self.forget();
+                self.write(observer)?;
+                self.reset();
                 let detail = format!("entry {} was cut from the log before it was archived", end.index + 1);
-                return Ok(Turn::Gap { archived: end.index, detail });
+                return Ok(ArchiveStatus::Gap { archived: end.index, detail });
             }
             for (entry, position) in entries.iter().zip(positions) {
                 if entry.index != position.index {
@@ -230,20 +239,20 @@ impl Archiver {
                 end = position;
             }
             if self.open.as_ref().is_some_and(|open| open.body.len() >= SEGMENT_BYTES_MAX) {
-                self.write(watch)?;
+                self.write(observer)?;
                 self.open = None;
             }
         }
-        self.write(watch)?;
+        self.write(observer)?;
         self.end = Some(end);
         if self.open.as_ref().is_some_and(|open| open.begun.elapsed() >= SEGMENT_AGE_MAX) {
             self.open = None;
         }
-        Ok(Turn::Caught(end.index))
+        Ok(ArchiveStatus::CaughtUp(end.index))
     }
 
     /// Discards the in-memory state, so that the next turn rereads the target.
-    pub fn forget(&mut self) {
+    pub fn reset(&mut self) {
         self.end = None;
         self.open = None;
     }
@@ -254,18 +263,22 @@ impl Archiver {
     /// The archive normally continues after its last segment. If there is no segment, or the next entries
     /// were truncated from the log, it continues after the earliest later backup whose following entries are
     /// still in the log. That keeps as much history as possible restorable.
-    fn join(&mut self, source: &dyn LogSource, applied: u64) -> Result<Option<Turn>, BackupError> {
+    fn find_resume_point(
+        &mut self,
+        source: &dyn LogSource,
+        applied: u64,
+    ) -> Result<Option<ArchiveStatus>, BackupError> {
         make_folder(&self.folder.archive(self.generation))?;
-        self.sweep()?;
+        self.remove_outdated()?;
         let backups = super::manifest::readable(&self.folder)?;
         let mut backups: Vec<u64> =
             backups.iter().filter(|m| m.generation == self.generation).map(|m| m.index).collect();
         backups.sort_unstable();
-        let Some(newest) = backups.last().copied() else { return Ok(Some(Turn::NoBackup)) };
+        let Some(newest) = backups.last().copied() else { return Ok(Some(ArchiveStatus::NoBackup)) };
         let last = segments(&self.folder, self.generation)?.pop();
         let archived = last.as_ref().map_or(0, |name| name.to);
         if applied < archived.max(newest) {
-            return Ok(Some(Turn::Behind { archived }));
+            return Ok(Some(ArchiveStatus::Behind { archived }));
         }
         if let Some(name) = last {
             let position = position_at(source, archived)?;
@@ -275,18 +288,18 @@ impl Archiver {
                     "does not end in this node's history: another cluster writes there, or this node's data are wrong",
                 ));
             }
-            if archived == applied || has(source, archived + 1)? {
+            if archived == applied || log_contains(source, archived + 1)? {
                 self.end = Some(position);
                 return Ok(None);
             }
             if newest <= archived {
                 let detail = format!("entry {} was cut from the log before it was archived", archived + 1);
-                return Ok(Some(Turn::Gap { archived, detail }));
+                return Ok(Some(ArchiveStatus::Gap { archived, detail }));
             }
         }
         let mut begin = newest;
         for index in backups.into_iter().filter(|index| *index > archived) {
-            if index == applied || has(source, index + 1)? {
+            if index == applied || log_contains(source, index + 1)? {
                 begin = index;
                 break;
             }
@@ -296,11 +309,11 @@ impl Archiver {
     }
 
     /// Deletes the outdated, smaller versions of segments that a crash left behind.
-    fn sweep(&self) -> Result<(), BackupError> {
+    fn remove_outdated(&self) -> Result<(), BackupError> {
         let path = self.folder.archive(self.generation);
         let kept = segments(&self.folder, self.generation)?;
         for text in names(&path)? {
-            if let Some(name) = Name::parse(&text)
+            if let Some(name) = SegmentName::parse(&text)
                 && kept.iter().any(|k| k.from == name.from && k.to > name.to)
             {
                 remove(&path.join(text))?;
@@ -310,7 +323,7 @@ impl Archiver {
     }
 
     fn push(&mut self, before: Position, entry: &LogEntry, position: Position) {
-        let open = self.open.get_or_insert_with(|| Open {
+        let open = self.open.get_or_insert_with(|| OpenSegment {
             from: entry.index,
             before: before.chain,
             first_ms: position.time_ms,
@@ -318,7 +331,7 @@ impl Archiver {
             body: Vec::new(),
             begun: Instant::now(),
             name: None,
-            grown: false,
+            dirty: false,
         });
         let kind = match entry.kind {
             EntryKind::Normal => 0,
@@ -332,13 +345,13 @@ impl Archiver {
         open.body.extend_from_slice(&length.to_be_bytes());
         open.body.extend_from_slice(&entry.data);
         open.last = position;
-        open.grown = true;
+        open.dirty = true;
     }
 
     /// Durably writes the open segment if it has new entries, and deletes its previous version.
-    fn write(&mut self, watch: &dyn Watch) -> Result<(), BackupError> {
-        let Some(open) = self.open.as_mut().filter(|open| open.grown) else { return Ok(()) };
-        let header = Header {
+    fn write(&mut self, observer: &dyn Observer) -> Result<(), BackupError> {
+        let Some(open) = self.open.as_mut().filter(|open| open.dirty) else { return Ok(()) };
+        let header = SegmentHeader {
             format: FORMAT,
             cluster: self.folder.cluster,
             generation: self.generation,
@@ -349,18 +362,18 @@ impl Archiver {
             first_ms: open.first_ms,
             last_ms: open.last.time_ms,
         };
-        let name = Name {
+        let name = SegmentName {
             from: open.from,
             to: open.last.index,
             chain: header.chain[..16].to_owned(),
-            sealed: !self.recipients.is_empty(),
+            encrypted: !self.recipients.is_empty(),
         };
         let text = serde_json::to_vec(&header).expect("plain values have a JSON form");
         let length = u32::try_from(text.len()).expect("a header has a few hundred bytes");
         let mut hash = Sha256::new();
         let parts: [&[u8]; 4] = [MAGIC, &length.to_be_bytes(), &text, &open.body];
-        watch.step("segment")?;
-        let temporary = self.held.temporary();
+        observer.step("segment")?;
+        let temporary = self.lock.temporary();
         let io = BackupError::io(&temporary);
         let mut seal = self.recipients.seal(File::create(&temporary).map_err(&io)?).map_err(&io)?;
         for part in parts {
@@ -369,20 +382,20 @@ impl Archiver {
         }
         seal.write_all(&hash.finalize()).map_err(&io)?;
         seal.finish().and_then(|file| file.sync_all()).map_err(&io)?;
-        watch.step("segment written")?;
+        observer.step("segment written")?;
         let path = self.folder.archive(self.generation);
-        put_in_place(&temporary, &path.join(name.text()))?;
-        watch.step("segment in place")?;
+        rename_durably(&temporary, &path.join(name.text()))?;
+        observer.step("segment in place")?;
         if let Some(smaller) = open.name.replace(name) {
             remove(&path.join(smaller.text()))?;
         }
-        open.grown = false;
+        open.dirty = false;
         Ok(())
     }
 }
 
 /// Returns true if the log still contains the entry at `index`.
-fn has(source: &dyn LogSource, index: u64) -> Result<bool, BackupError> {
+fn log_contains(source: &dyn LogSource, index: u64) -> Result<bool, BackupError> {
     let found = source.entries(index, index + 1, 1)?;
     Ok(found.first().is_some_and(|entry| entry.index == index))
 }
@@ -400,12 +413,12 @@ fn position_at(source: &dyn LogSource, index: u64) -> Result<Position, BackupErr
 fn load(
     folder: &Folder,
     generation: u64,
-    name: &Name,
+    name: &SegmentName,
     identities: &Identities,
-) -> Result<(Header, Vec<u8>), BackupError> {
+) -> Result<(SegmentHeader, Vec<u8>), BackupError> {
     let path: PathBuf = folder.archive(generation).join(name.text());
-    let place = path.display().to_string();
-    let damaged = |detail: &str| BackupError::damaged(&place, detail);
+    let location = path.display().to_string();
+    let damaged = |detail: &str| BackupError::damaged(&location, detail);
     let size = path.metadata().map_err(BackupError::io(&path))?.len();
     if size > FILE_BYTES_MAX {
         return Err(damaged("larger than any segment"));
@@ -413,7 +426,7 @@ fn load(
     let file = fs::read(&path).map_err(BackupError::io(&path))?;
     let mut bytes = Vec::new();
     identities
-        .open(&place, name.sealed, &file[..])?
+        .open(&location, name.encrypted, &file[..])?
         .read_to_end(&mut bytes)
         .map_err(|error| damaged(&format!("cannot be decrypted: {error}")))?;
     let Some(body) = bytes.len().checked_sub(32).filter(|body| *body >= MAGIC.len() + 4) else {
@@ -435,9 +448,9 @@ fn load(
     let bad = |error: serde_json::Error| damaged(&error.to_string());
     let Versioned { format } = serde_json::from_slice(text).map_err(bad)?;
     if format > FORMAT {
-        return Err(BackupError::Newer { place: place.clone(), found: format, known: FORMAT });
+        return Err(BackupError::Newer { place: location.clone(), found: format, known: FORMAT });
     }
-    let header: Header = serde_json::from_slice(text).map_err(bad)?;
+    let header: SegmentHeader = serde_json::from_slice(text).map_err(bad)?;
     if header.cluster != folder.cluster || header.generation != generation {
         return Err(damaged(&format!("of cluster {}, generation {}", header.cluster, header.generation)));
     }
@@ -447,8 +460,8 @@ fn load(
     Ok((header, rest[text.len()..].to_vec()))
 }
 
-fn parse(header: &Header, body: Vec<u8>, place: &str) -> Result<Vec<Archived>, BackupError> {
-    let damaged = |detail: &str| BackupError::damaged(place, detail);
+fn parse(header: &SegmentHeader, body: Vec<u8>, location: &str) -> Result<Vec<Archived>, BackupError> {
+    let damaged = |detail: &str| BackupError::damaged(location, detail);
     let body = bytes::Bytes::from(body);
     let mut out = Vec::new();
     let mut at = 0;
@@ -483,21 +496,21 @@ fn parse(header: &Header, body: Vec<u8>, place: &str) -> Result<Vec<Archived>, B
 pub fn scrub(
     folder: &Folder,
     generation: u64,
-    course: &mut Course<'_>,
+    progress: &mut Progress<'_>,
 ) -> Result<(u64, Vec<String>), BackupError> {
     let (mut count, mut damaged) = (0, Vec::new());
     for name in segments(folder, generation)? {
-        let place = folder.archive(generation).join(name.text());
-        let read = objects::read_stored(&place, course)?;
+        let location = folder.archive(generation).join(name.text());
+        let read = objects::read_stored(&location, progress)?;
         // The segment was pruned, or rewritten under a new name, after it was listed.
-        if !place.exists() {
+        if !location.exists() {
             continue;
         }
         count += 1;
         let checked = match read {
-            Ok(_) if name.sealed => Ok(()),
+            Ok(_) if name.encrypted => Ok(()),
             Ok(_) => load(folder, generation, &name, &Identities::default()).map(|_| ()),
-            Err(detail) => Err(BackupError::damaged(place.display().to_string(), detail)),
+            Err(detail) => Err(BackupError::damaged(location.display().to_string(), detail)),
         };
         match checked {
             Ok(()) | Err(BackupError::Newer { .. }) => {}
@@ -517,8 +530,8 @@ pub fn read(
     generation: u64,
     after: (u64, &str),
     identities: &Identities,
-    watch: &dyn Watch,
-    mut take: impl FnMut(Header, Vec<Archived>) -> Result<bool, BackupError>,
+    observer: &dyn Observer,
+    mut take: impl FnMut(SegmentHeader, Vec<Archived>) -> Result<bool, BackupError>,
 ) -> Result<u64, BackupError> {
     let (mut at, mut chain) = (after.0, after.1.to_owned());
     let names = segments(folder, generation)?;
@@ -529,14 +542,17 @@ pub fn read(
             tracing::debug!(at, next = name.from, "the archive has a gap here");
             break;
         }
-        watch.step("segment")?;
-        watch.progress(Phase::Replay, at, last);
+        observer.step("segment")?;
+        observer.progress(Phase::Replay, at, last);
         let (header, body) = load(folder, generation, name, identities)?;
-        let place = name.text();
+        let location = name.text();
         if header.from == at + 1 && header.chain_before != chain {
-            return Err(BackupError::damaged(place, "the hash chain before it is not the one it continues"));
+            return Err(BackupError::damaged(
+                location,
+                "the hash chain before it is not the one it continues",
+            ));
         }
-        let entries = parse(&header, body, &place)?;
+        let entries = parse(&header, body, &location)?;
         (at, chain) = (header.to, header.chain.clone());
         if !take(header, entries)? {
             break;
@@ -551,7 +567,9 @@ pub fn check(
     folder: &Folder,
     manifest: &Manifest,
     identities: &Identities,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<u64, BackupError> {
-    read(folder, manifest.generation, (manifest.index, &manifest.chain), identities, watch, |_, _| Ok(true))
+    read(folder, manifest.generation, (manifest.index, &manifest.chain), identities, observer, |_, _| {
+        Ok(true)
+    })
 }

@@ -77,24 +77,24 @@ impl Recipients {
 
     /// Wraps `into` in a writer that encrypts for these recipients, or passes bytes through if there are
     /// none.
-    pub fn seal<W: Write>(&self, into: W) -> io::Result<Seal<W>> {
+    pub fn seal<W: Write>(&self, into: W) -> io::Result<EncryptingWriter<W>> {
         if self.is_empty() {
-            return Ok(Seal::Plain(into));
+            return Ok(EncryptingWriter::Plain(into));
         }
         let encryptor =
             age::Encryptor::with_recipients(self.keys.iter().map(|key| key as &dyn age::Recipient))
                 .map_err(|error| io::Error::other(error.to_string()))?;
-        Ok(Seal::Age(Box::new(encryptor.wrap_output(into)?)))
+        Ok(EncryptingWriter::Age(Box::new(encryptor.wrap_output(into)?)))
     }
 }
 
 /// The writer returned by [`Recipients::seal`]. The output is incomplete until `finish` is called.
-pub enum Seal<W: Write> {
+pub enum EncryptingWriter<W: Write> {
     Plain(W),
     Age(Box<age::stream::StreamWriter<W>>),
 }
 
-impl<W: Write> Seal<W> {
+impl<W: Write> EncryptingWriter<W> {
     pub fn finish(self) -> io::Result<W> {
         match self {
             Self::Plain(into) => Ok(into),
@@ -103,7 +103,7 @@ impl<W: Write> Seal<W> {
     }
 }
 
-impl<W: Write> Write for Seal<W> {
+impl<W: Write> Write for EncryptingWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match self {
             Self::Plain(into) => into.write(bytes),
@@ -154,31 +154,31 @@ impl Identities {
         self.0.is_empty()
     }
 
-    /// Returns a reader that decrypts `from` if `sealed` is true, and otherwise reads it unchanged. `place`
+    /// Returns a reader that decrypts `from` if `encrypted` is true, and otherwise reads it unchanged. `location`
     /// names the source in errors.
     pub fn open<'a>(
         &self,
-        place: &str,
-        sealed: bool,
+        location: &str,
+        encrypted: bool,
         from: impl Read + 'a,
     ) -> Result<Box<dyn Read + 'a>, BackupError> {
-        if !sealed {
+        if !encrypted {
             return Ok(Box::new(from));
         }
         if self.0.is_empty() {
             return Err(BackupError::Refused(format!(
-                "{place} is encrypted: name the operator's key with --identity FILE"
+                "{location} is encrypted: name the operator's key with --identity FILE"
             )));
         }
         let decryptor =
-            age::Decryptor::new(from).map_err(|error| BackupError::damaged(place, error.to_string()))?;
+            age::Decryptor::new(from).map_err(|error| BackupError::damaged(location, error.to_string()))?;
         let opened = decryptor.decrypt(self.0.iter().map(|key| key as &dyn age::Identity));
         match opened {
             Ok(stream) => Ok(Box::new(stream)),
             Err(age::DecryptError::NoMatchingKeys) => Err(BackupError::Refused(format!(
-                "{place} is not encrypted for any key in the identity file"
+                "{location} is not encrypted for any key in the identity file"
             ))),
-            Err(error) => Err(BackupError::damaged(place, error.to_string())),
+            Err(error) => Err(BackupError::damaged(location, error.to_string())),
         }
     }
 }
@@ -199,8 +199,8 @@ mod tests {
         let recipients = Recipients::parse(&[public]).expect("a recipient");
         let mut seal = recipients.seal(Vec::new()).expect("sealed");
         seal.write_all(b"payload").expect("written");
-        let sealed = seal.finish().expect("finished");
-        assert!(sealed.starts_with(b"age-encryption.org/v1\n"), "the public format");
+        let encrypted = seal.finish().expect("finished");
+        assert!(encrypted.starts_with(b"age-encryption.org/v1\n"), "the public format");
         let read = |keys: &Identities, bytes: &[u8]| -> Result<Vec<u8>, String> {
             let mut out = Vec::new();
             let mut reader = keys.open("here", true, bytes).map_err(|e| e.to_string())?;
@@ -208,27 +208,27 @@ mod tests {
             Ok(out)
         };
         let keys = Identities::parse(&format!("# the operator's\n{secret}\n")).expect("an identity");
-        assert_eq!(read(&keys, &sealed).expect("opens"), b"payload");
-        for at in 0..sealed.len() {
-            let mut bad = sealed.clone();
+        assert_eq!(read(&keys, &encrypted).expect("opens"), b"payload");
+        for at in 0..encrypted.len() {
+            let mut bad = encrypted.clone();
             bad[at] ^= 1;
             assert!(read(&keys, &bad).is_err(), "byte {at} flipped");
         }
-        assert!(read(&keys, &sealed[..sealed.len() - 1]).is_err(), "cut");
+        assert!(read(&keys, &encrypted[..encrypted.len() - 1]).is_err(), "cut");
         let others = Identities::parse(&pair().1).expect("an identity");
-        assert!(read(&others, &sealed).expect_err("another key").contains("not encrypted for any key"));
-        assert!(read(&Identities::default(), &sealed).expect_err("no key").contains("--identity"));
+        assert!(read(&others, &encrypted).expect_err("another key").contains("not encrypted for any key"));
+        assert!(read(&Identities::default(), &encrypted).expect_err("no key").contains("--identity"));
     }
 
     #[test]
     fn wrong_keys_are_refused_without_telling_them() {
         let (public, secret) = pair();
-        let told = |texts: &[&str]| match Recipients::parse(texts) {
+        let error_for = |texts: &[&str]| match Recipients::parse(texts) {
             Err(error) => error.to_string(),
             Ok(_) => panic!("{texts:?} must be refused"),
         };
-        assert!(told(&["age1nonsense"]).contains("not an age recipient"));
-        let leaked = told(&[&secret]);
+        assert!(error_for(&["age1nonsense"]).contains("not an age recipient"));
+        let leaked = error_for(&[&secret]);
         assert!(leaked.contains("secret key") && !leaked.contains(&secret), "{leaked}");
         assert!(Identities::parse("age1xyz").is_err() && Identities::parse("# nothing").is_err());
         let same = Recipients::parse(&[public.clone(), format!(" {public} ")]).expect("twice the same");

@@ -31,7 +31,7 @@ pub struct Claimed {
     pub generation: u64,
     /// True if the generation could not be recorded on the target, so another restore from it would get the
     /// same one.
-    pub forgotten: bool,
+    pub unrecorded: bool,
 }
 
 /// Claims a generation for `cluster`, which is restored from the folder `from` up to entry `index`.
@@ -44,7 +44,7 @@ pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<
     let claims = target.root().join(CLAIMS);
     let own = claims.join(cluster.to_string());
     if let Some(claimed) = read(&own)? {
-        return same(claimed, cluster, index);
+        return check_same_index(claimed, cluster, index);
     }
     let mut highest = restored;
     for known in target.clusters()? {
@@ -58,25 +58,29 @@ pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<
     }
     let generation = (highest / STEP + 1) * STEP;
     match write(&claims, &own, &format!("{generation} {index}\n")) {
-        Ok(()) => Ok(Claimed { generation, forgotten: false }),
+        Ok(()) => Ok(Claimed { generation, unrecorded: false }),
         // Another host recorded its claim first.
         Err(BackupError::Io { source, .. }) if source.kind() == io::ErrorKind::AlreadyExists => {
             match read(&own)? {
-                Some(claimed) => same(claimed, cluster, index),
-                None => Ok(Claimed { generation, forgotten: true }),
+                Some(claimed) => check_same_index(claimed, cluster, index),
+                None => Ok(Claimed { generation, unrecorded: true }),
             }
         }
         // A full or read-only medium must not prevent a restore.
         Err(error) => {
             tracing::warn!(%error, "the target does not remember the new cluster's generation");
-            Ok(Claimed { generation, forgotten: true })
+            Ok(Claimed { generation, unrecorded: true })
         }
     }
 }
 
-fn same((generation, made_of): (u64, u64), cluster: Uuid, index: u64) -> Result<Claimed, BackupError> {
+fn check_same_index(
+    (generation, made_of): (u64, u64),
+    cluster: Uuid,
+    index: u64,
+) -> Result<Claimed, BackupError> {
     if made_of == index {
-        return Ok(Claimed { generation, forgotten: false });
+        return Ok(Claimed { generation, unrecorded: false });
     }
     Err(BackupError::Refused(format!(
         "cluster {cluster} was restored up to entry {made_of} before, now it would be {index}: leave out --new-cluster to \
@@ -151,6 +155,6 @@ mod tests {
         // Use a dangling symlink, because file permissions would not stop root from writing.
         std::os::unix::fs::symlink("/proc/nowhere", medium.path().join(CLAIMS)).expect("our own folder");
         let claimed = claim(&target.folder(OLD), 1, Uuid::from_u128(2), 7);
-        assert_eq!(claimed.expect("it is restored"), Claimed { generation: 10, forgotten: true });
+        assert_eq!(claimed.expect("it is restored"), Claimed { generation: 10, unrecorded: true });
     }
 }

@@ -1,7 +1,7 @@
 //! The manifest that describes one backup. It is human-readable, versioned JSON, with a checksum file next to
 //! it in the format that `sha256sum -c` reads.
 
-use super::{BackupError, moment, target::Folder};
+use super::{BackupError, format_time, target::Folder};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::{fs, path::Path};
@@ -83,7 +83,7 @@ pub struct Manifest {
 }
 
 impl Manifest {
-    pub fn sealed(&self) -> bool {
+    pub fn encrypted(&self) -> bool {
         !self.recipients.is_empty()
     }
 
@@ -98,7 +98,8 @@ impl Manifest {
 
     /// Builds a backup's id from its creation time and log index. Ids sort chronologically.
     pub fn id_of(created_ms: i64, index: u64) -> String {
-        let digits: String = moment(created_ms).chars().take(19).filter(|c| c.is_ascii_digit()).collect();
+        let digits: String =
+            format_time(created_ms).chars().take(19).filter(|c| c.is_ascii_digit()).collect();
         let (day, time) = digits.split_at(digits.len().min(8));
         format!("{day}T{time}Z-{index}")
     }

@@ -7,15 +7,15 @@
 
 use super::{
     BackupError,
-    target::{put_in_place, sync_folder},
-    verify::{no_genesis, small},
+    target::{rename_durably, sync_folder},
+    verify::{low_memory_options, no_genesis},
 };
 use okno_storage::{
     engine::Engine,
-    identity::{FileIdentityMedium, Identity, IdentityRecord, Later, Member},
+    identity::{FileIdentityMedium, Identity, IdentityExt, IdentityRecord, Member},
     recover::{self, PlannedMember, RecoverPlan},
     rocks::RocksEngine,
-    state::{AppliedMark, StateStore},
+    state::{AppliedPosition, StateStore},
 };
 use sha2::{Digest, Sha256};
 use std::{path::Path, sync::Arc};
@@ -39,11 +39,11 @@ pub struct NewMember {
 }
 
 /// Rewrites the database so that it belongs to the new cluster. Returns the identity record of `new`, to be
-/// passed to [`settle`].
+/// passed to [`install`].
 pub fn rewrite(database: &Path, new: &NewMember) -> Result<IdentityRecord, BackupError> {
-    let engine = RocksEngine::open(database, &small())?;
+    let engine = RocksEngine::open(database, &low_memory_options())?;
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
-    let mark = StateStore::open(shared, no_genesis())?.mark().clone();
+    let mark = StateStore::open(shared, no_genesis())?.position().clone();
     let members = new
         .members
         .iter()
@@ -55,14 +55,14 @@ pub fn rewrite(database: &Path, new: &NewMember) -> Result<IdentityRecord, Backu
         .collect();
     let plan =
         RecoverPlan { cluster: new.cluster, generation: new.generation, members, node_id: new.node_id };
-    let recovered = recover::convert(&engine, &plan, &before(new, &mark))?;
+    let recovered = recover::convert(&engine, &plan, &old_identity(new, &mark))?;
     engine.flush()?;
     sync_folder(database)?;
     Ok(recovered.identity)
 }
 
 /// Builds a placeholder identity for the old cluster, because a backup contains no node's identity.
-fn before(new: &NewMember, mark: &AppliedMark) -> IdentityRecord {
+fn old_identity(new: &NewMember, mark: &AppliedPosition) -> IdentityRecord {
     let (cluster, generation) = new.from;
     IdentityRecord {
         cluster,
@@ -76,11 +76,11 @@ fn before(new: &NewMember, mark: &AppliedMark) -> IdentityRecord {
         synced_index: mark.index,
         live_directory: String::new(),
         sequence: 0,
-        later: Later { generation, genesis: Some(new.genesis), ..Later::default() },
+        later: IdentityExt { generation, genesis: Some(new.genesis), ..IdentityExt::default() },
     }
 }
 
-fn incarnation(new: &NewMember, mark: &AppliedMark, node_id: u64) -> Uuid {
+fn incarnation(new: &NewMember, mark: &AppliedPosition, node_id: u64) -> Uuid {
     let mut hash = Sha256::new();
     hash.update(b"okno restored member");
     hash.update(new.cluster.as_bytes());
@@ -101,13 +101,13 @@ fn incarnation(new: &NewMember, mark: &AppliedMark, node_id: u64) -> Uuid {
 
 /// Moves a rewritten database into a data directory, then writes the identity file. The identity comes last
 /// because it is what makes the directory a node.
-pub fn settle(
+pub fn install(
     directory: &Path,
     database: &Path,
     node_id: u64,
     first: &IdentityRecord,
 ) -> Result<(), BackupError> {
-    put_in_place(database, &directory.join(DATABASE))?;
+    rename_durably(database, &directory.join(DATABASE))?;
     let incarnation = first.pins.iter().find(|(id, _)| *id == node_id).map(|(_, i)| *i);
     let incarnation = incarnation
         .ok_or_else(|| BackupError::Refused(format!("node {node_id} is not among the members")))?;

@@ -121,7 +121,7 @@ impl Phase {
 }
 
 /// Receives progress reports from a long operation, and can cancel it.
-pub trait Watch: Send + Sync {
+pub trait Observer: Send + Sync {
     /// Called before each step that changes something. Returning an error aborts the operation at that point.
     fn step(&self, _step: &'static str) -> Result<(), BackupError> {
         Ok(())
@@ -131,14 +131,14 @@ pub trait Watch: Send + Sync {
     fn progress(&self, _phase: Phase, _done: u64, _total: u64) {}
 }
 
-/// A [`Watch`] that ignores progress and never cancels.
-pub struct Silent;
+/// A [`Observer`] that ignores progress and never cancels.
+pub struct NoObserver;
 
-impl Watch for Silent {}
+impl Observer for NoObserver {}
 
 /// Formats milliseconds since the Unix epoch as RFC 3339. Returns an empty string if the value is out of
 /// range.
-pub fn moment(ms: i64) -> String {
+pub fn format_time(ms: i64) -> String {
     jiff::Timestamp::from_millisecond(ms).map(|t| t.to_string()).unwrap_or_default()
 }
 

@@ -6,11 +6,11 @@
 //! original.
 
 use super::{
-    BackupError, Phase, Watch,
+    BackupError, Observer, Phase,
     crypt::{Identities, Recipients},
     manifest::{self, FileEntry, Manifest},
-    target::{Folder, Held, make_folder, put_in_place},
-    throttle::Pace,
+    target::{Folder, WorkLock, make_folder, rename_durably},
+    throttle::Throttle,
 };
 use sha2::{Digest, Sha256};
 use std::{
@@ -21,19 +21,19 @@ use std::{
 };
 
 /// The buffer size for reading and writing.
-pub const PIECE: usize = 256 * 1024;
+pub const BUFFER_BYTES: usize = 256 * 1024;
 /// The number of bytes written between fsyncs. It limits the burst that a slow or shared medium must absorb.
 const SYNC_EVERY: usize = 4 * 1024 * 1024;
 
 /// A file that is synced every [`SYNC_EVERY`] bytes while it is written.
-pub(super) struct Steady {
+pub(super) struct SyncingFile {
     file: File,
-    loose: usize,
+    unsynced: usize,
 }
 
-impl Steady {
+impl SyncingFile {
     pub(super) fn new(file: File) -> Self {
-        Self { file, loose: 0 }
+        Self { file, unsynced: 0 }
     }
 
     pub(super) fn sync(&self) -> io::Result<()> {
@@ -41,13 +41,13 @@ impl Steady {
     }
 }
 
-impl Write for Steady {
+impl Write for SyncingFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.file.write(bytes)?;
-        self.loose += written;
-        if self.loose >= SYNC_EVERY {
+        self.unsynced += written;
+        if self.unsynced >= SYNC_EVERY {
             self.file.sync_data()?;
-            self.loose = 0;
+            self.unsynced = 0;
         }
         Ok(written)
     }
@@ -57,19 +57,19 @@ impl Write for Steady {
 }
 
 /// A writer that hashes and counts the bytes it passes to `into`.
-pub struct Counting<W> {
+pub struct HashingWriter<W> {
     pub into: W,
     pub hash: Sha256,
     pub bytes: u64,
 }
 
-impl<W: Write> Counting<W> {
+impl<W: Write> HashingWriter<W> {
     pub fn new(into: W) -> Self {
         Self { into, hash: Sha256::new(), bytes: 0 }
     }
 }
 
-impl<W: Write> Write for Counting<W> {
+impl<W: Write> Write for HashingWriter<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let written = self.into.write(bytes)?;
         self.hash.update(&bytes[..written]);
@@ -82,13 +82,13 @@ impl<W: Write> Write for Counting<W> {
 }
 
 /// A reader that hashes and counts the bytes it reads from `from`.
-struct CountingReader<'a, R> {
+struct HashingReader<'a, R> {
     from: R,
     hash: &'a mut Sha256,
     bytes: &'a mut u64,
 }
 
-impl<R: Read> Read for CountingReader<'_, R> {
+impl<R: Read> Read for HashingReader<'_, R> {
     fn read(&mut self, into: &mut [u8]) -> io::Result<usize> {
         let read = self.from.read(into)?;
         self.hash.update(&into[..read]);
@@ -108,33 +108,33 @@ pub fn path(folder: &Folder, recipients: &str, sealed: bool, sha256: &str) -> Pa
 }
 
 /// Tracks the progress of a pass over many files, reports it to an observer, and applies the rate limit.
-pub struct Course<'a> {
-    pub watch: &'a dyn Watch,
-    pub pace: Pace,
+pub struct Progress<'a> {
+    pub observer: &'a dyn Observer,
+    pub throttle: Throttle,
     pub phase: Phase,
     pub done: u64,
     pub total: u64,
 }
 
-impl Course<'_> {
-    pub fn moved(&mut self, bytes: usize) {
+impl Progress<'_> {
+    pub fn advance(&mut self, bytes: usize) {
         self.done += bytes as u64;
-        self.watch.progress(self.phase, self.done, self.total);
-        self.pace.moved(bytes);
+        self.observer.progress(self.phase, self.done, self.total);
+        self.throttle.consume(bytes);
     }
 }
 
 /// The reason why [`copy`] stopped early: cancellation, a read error or a write error.
-pub(super) enum Cut {
-    Watch(BackupError),
+pub(super) enum CopyError {
+    Cancelled(BackupError),
     Read(io::Error),
     Write(io::Error),
 }
 
-impl Cut {
-    pub(super) fn told(self, from: &Path, into: &Path) -> BackupError {
+impl CopyError {
+    pub(super) fn into_error(self, from: &Path, into: &Path) -> BackupError {
         match self {
-            Self::Watch(error) => error,
+            Self::Cancelled(error) => error,
             Self::Read(source) => BackupError::Io { path: from.to_owned(), source },
             Self::Write(source) => BackupError::Io { path: into.to_owned(), source },
         }
@@ -142,32 +142,36 @@ impl Cut {
 }
 
 /// Copies all of `from` to `into`, reporting progress and applying the rate limit.
-pub(super) fn copy(mut from: impl Read, mut into: impl Write, course: &mut Course<'_>) -> Result<(), Cut> {
-    let mut piece = vec![0; PIECE];
+pub(super) fn copy(
+    mut from: impl Read,
+    mut into: impl Write,
+    progress: &mut Progress<'_>,
+) -> Result<(), CopyError> {
+    let mut piece = vec![0; BUFFER_BYTES];
     loop {
-        course.watch.step("piece").map_err(Cut::Watch)?;
+        progress.observer.step("piece").map_err(CopyError::Cancelled)?;
         let read = match from.read(&mut piece) {
             Ok(0) => return Ok(()),
             Ok(read) => read,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
-            Err(error) => return Err(Cut::Read(error)),
+            Err(error) => return Err(CopyError::Read(error)),
         };
-        into.write_all(&piece[..read]).map_err(Cut::Write)?;
-        course.moved(read);
+        into.write_all(&piece[..read]).map_err(CopyError::Write)?;
+        progress.advance(read);
     }
 }
 
 /// The stored form of a file: its size and SHA-256 on the target.
-pub type Form = (u64, String);
+pub type StoredForm = (u64, String);
 
 /// All stored forms that the manifests record for each content and recipient set, oldest first.
 ///
 /// One content can have several forms. A damaged object is rewritten, and encrypting it again gives it a
 /// different hash. Older backups then use the new object although their manifests record the old form.
 #[derive(Default)]
-pub struct Stored(BTreeMap<(String, String), Vec<Form>>);
+pub struct StoredForms(BTreeMap<(String, String), Vec<StoredForm>>);
 
-impl Stored {
+impl StoredForms {
     /// Collects the stored forms from `manifests`, which must be ordered oldest first.
     pub fn of<'a>(manifests: impl IntoIterator<Item = &'a Manifest>) -> Self {
         let mut stored = Self::default();
@@ -192,7 +196,7 @@ impl Stored {
         Ok(Self::of(&manifest::readable(folder)?))
     }
 
-    pub fn forms(&self, recipients: &str, sha256: &str) -> &[Form] {
+    pub fn forms(&self, recipients: &str, sha256: &str) -> &[StoredForm] {
         self.0.get(&(recipients.to_owned(), sha256.to_owned())).map_or(&[], Vec::as_slice)
     }
 }
@@ -201,63 +205,68 @@ impl Stored {
 /// it was written.
 pub fn store(
     folder: &Folder,
-    held: &mut Held,
+    lock: &mut WorkLock,
     recipients: &Recipients,
-    stored: &Stored,
+    stored: &StoredForms,
     file: (&str, &Path),
-    course: &mut Course<'_>,
+    progress: &mut Progress<'_>,
 ) -> Result<(FileEntry, bool), BackupError> {
     let (name, source) = file;
-    course.watch.step("file")?;
-    let mut hash = Counting::new(io::sink());
+    progress.observer.step("file")?;
+    let mut hash = HashingWriter::new(io::sink());
     let opened = File::open(source).map_err(BackupError::io(source))?;
-    copy(opened, &mut hash, course).map_err(|cut| cut.told(source, source))?;
+    copy(opened, &mut hash, progress).map_err(|error| error.into_error(source, source))?;
     let (size, sha256) = (hash.bytes, sum(hash.hash));
-    let place = path(folder, &recipients.name(), !recipients.is_empty(), &sha256);
+    let location = path(folder, &recipients.name(), !recipients.is_empty(), &sha256);
     if let Some((stored_size, stored_sha256)) = stored.forms(&recipients.name(), &sha256).last()
-        && is_whole(&place, *stored_size, stored_sha256, course)?
+        && is_intact(&location, *stored_size, stored_sha256, progress)?
     {
         let (stored_size, stored_sha256) = (*stored_size, stored_sha256.clone());
         return Ok((FileEntry { name: name.to_owned(), size, sha256, stored_size, stored_sha256 }, false));
     }
-    let temporary = held.temporary();
+    let temporary = lock.temporary();
     let io = BackupError::io(&temporary);
     let file = File::create(&temporary).map_err(&io)?;
-    let mut seal = recipients.seal(Counting::new(Steady::new(file))).map_err(&io)?;
+    let mut seal = recipients.seal(HashingWriter::new(SyncingFile::new(file))).map_err(&io)?;
     let mut again = (Sha256::new(), 0);
     let opened = File::open(source).map_err(BackupError::io(source))?;
-    let reader = CountingReader { from: opened, hash: &mut again.0, bytes: &mut again.1 };
-    copy(reader, &mut seal, course).map_err(|cut| cut.told(source, &temporary))?;
+    let reader = HashingReader { from: opened, hash: &mut again.0, bytes: &mut again.1 };
+    copy(reader, &mut seal, progress).map_err(|error| error.into_error(source, &temporary))?;
     let stored = seal.finish().map_err(&io)?;
     stored.into.sync().map_err(&io)?;
     if sum(again.0) != sha256 {
         return Err(BackupError::damaged(source.display().to_string(), "reads differently each time"));
     }
-    course.watch.step("object written")?;
-    make_folder(place.parent().unwrap_or(folder.path()))?;
-    put_in_place(&temporary, &place)?;
-    course.watch.step("object in place")?;
+    progress.observer.step("object written")?;
+    make_folder(location.parent().unwrap_or(folder.path()))?;
+    rename_durably(&temporary, &location)?;
+    progress.observer.step("object in place")?;
     let (stored_size, stored_sha256) = (stored.bytes, sum(stored.hash));
     Ok((FileEntry { name: name.to_owned(), size, sha256, stored_size, stored_sha256 }, true))
 }
 
 /// Returns true if the stored object has the expected size and hash. A missing or corrupted object gives
 /// `false`; only a failure to read the medium is an error.
-fn is_whole(place: &Path, size: u64, sha256: &str, course: &mut Course<'_>) -> Result<bool, BackupError> {
-    let file = match File::open(place) {
+fn is_intact(
+    location: &Path,
+    size: u64,
+    sha256: &str,
+    progress: &mut Progress<'_>,
+) -> Result<bool, BackupError> {
+    let file = match File::open(location) {
         Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),
-        Err(source) => return Err(BackupError::Io { path: place.to_owned(), source }),
+        Err(source) => return Err(BackupError::Io { path: location.to_owned(), source }),
     };
-    if file.metadata().map_err(BackupError::io(place))?.len() != size {
+    if file.metadata().map_err(BackupError::io(location))?.len() != size {
         return Ok(false);
     }
-    let mut hash = Counting::new(io::sink());
-    course.total += size;
-    copy(file, &mut hash, course).map_err(|cut| cut.told(place, place))?;
+    let mut hash = HashingWriter::new(io::sink());
+    progress.total += size;
+    copy(file, &mut hash, progress).map_err(|cut| cut.into_error(location, location))?;
     let whole = sum(hash.hash) == sha256;
     if !whole {
-        tracing::warn!(object = %place.display(), "a file of an earlier backup is damaged; it is written anew");
+        tracing::warn!(object = %location.display(), "a file of an earlier backup is damaged; it is written anew");
     }
     Ok(whole)
 }
@@ -265,23 +274,23 @@ fn is_whole(place: &Path, size: u64, sha256: &str, course: &mut Course<'_>) -> R
 /// Reads a stored file and returns its size and SHA-256. The inner error means that this file is missing or
 /// unreadable (EIO). Any other I/O error is the outer error, which ends the pass.
 pub fn read_stored(
-    place: &Path,
-    course: &mut Course<'_>,
+    location: &Path,
+    progress: &mut Progress<'_>,
 ) -> Result<Result<(u64, String), String>, BackupError> {
-    course.watch.step("stored")?;
-    let file = match File::open(place) {
+    progress.observer.step("stored")?;
+    let file = match File::open(location) {
         Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Err("is missing".into())),
-        Err(source) => return Err(BackupError::Io { path: place.to_owned(), source }),
+        Err(source) => return Err(BackupError::Io { path: location.to_owned(), source }),
     };
-    let mut hash = Counting::new(io::sink());
-    match copy(file, &mut hash, course) {
+    let mut hash = HashingWriter::new(io::sink());
+    match copy(file, &mut hash, progress) {
         Ok(()) => Ok(Ok((hash.bytes, sum(hash.hash)))),
         // A bad sector affects only this file, so the pass continues with the others.
-        Err(Cut::Read(error)) if error.raw_os_error() == Some(libc::EIO) => {
+        Err(CopyError::Read(error)) if error.raw_os_error() == Some(libc::EIO) => {
             Ok(Err(format!("cannot be read: {error}")))
         }
-        Err(cut) => Err(cut.told(place, place)),
+        Err(cut) => Err(cut.into_error(location, location)),
     }
 }
 
@@ -292,45 +301,45 @@ pub fn fetch(
     sealed: Option<&Identities>,
     recipients: &str,
     entry: &FileEntry,
-    stored: &Stored,
+    stored: &StoredForms,
     into: Option<&Path>,
-    course: &mut Course<'_>,
+    progress: &mut Progress<'_>,
 ) -> Result<(), BackupError> {
-    course.watch.step("fetch")?;
-    let place = path(folder, recipients, sealed.is_some(), &entry.sha256);
-    let named = format!("{} ({})", place.display(), entry.name);
+    progress.observer.step("fetch")?;
+    let location = path(folder, recipients, sealed.is_some(), &entry.sha256);
+    let named = format!("{} ({})", location.display(), entry.name);
     let damaged = |detail: String| BackupError::damaged(named.clone(), detail);
-    let file = match File::open(&place) {
+    let file = match File::open(&location) {
         Ok(file) => file,
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Err(damaged("is missing".into())),
-        Err(source) => return Err(BackupError::Io { path: place, source }),
+        Err(source) => return Err(BackupError::Io { path: location, source }),
     };
-    let size = file.metadata().map_err(BackupError::io(&place))?.len();
+    let size = file.metadata().map_err(BackupError::io(&location))?.len();
     let forms = stored.forms(recipients, &entry.sha256);
     if size != entry.stored_size && !forms.iter().any(|(other, _)| size == *other) {
         return Err(damaged(format!("has {size} bytes, {} were written", entry.stored_size)));
     }
     let (mut read, mut read_bytes) = (Sha256::new(), 0);
-    let mut content = Counting::new(match into {
+    let mut content = HashingWriter::new(match into {
         Some(path) => Box::new(File::create_new(path).map_err(BackupError::io(path))?) as Box<dyn Write>,
         None => Box::new(io::sink()),
     });
-    let target = into.unwrap_or(&place);
+    let target = into.unwrap_or(&location);
     {
-        let mut raw = CountingReader { from: file, hash: &mut read, bytes: &mut read_bytes };
+        let mut raw = HashingReader { from: file, hash: &mut read, bytes: &mut read_bytes };
         let copied = match sealed {
-            None => copy(&mut raw, &mut content, course),
-            Some(identities) => copy(identities.open(&named, true, &mut raw)?, &mut content, course),
+            None => copy(&mut raw, &mut content, progress),
+            Some(identities) => copy(identities.open(&named, true, &mut raw)?, &mut content, progress),
         };
         match copied {
             // A decryption failure surfaces as a read error without an OS error code.
-            Err(Cut::Read(error)) if sealed.is_some() && error.raw_os_error().is_none() => {
+            Err(CopyError::Read(error)) if sealed.is_some() && error.raw_os_error().is_none() => {
                 return Err(damaged(format!("cannot be decrypted: {error}")));
             }
-            other => other.map_err(|cut| cut.told(&place, target))?,
+            other => other.map_err(|cut| cut.into_error(&location, target))?,
         }
         // Also hash any bytes that follow the end of the ciphertext.
-        io::copy(&mut raw, &mut io::sink()).map_err(BackupError::io(&place))?;
+        io::copy(&mut raw, &mut io::sink()).map_err(BackupError::io(&location))?;
     }
     let form = (size, sum(read));
     if form.1 != entry.stored_sha256 && !forms.contains(&form) {

@@ -9,7 +9,7 @@
 //! restore is never mistaken for a node.
 
 use super::{
-    BackupError, Phase, Watch,
+    BackupError, Observer, Phase,
     archive::{self, Archived},
     crypt::Identities,
     files::referenced,
@@ -17,7 +17,7 @@ use super::{
     manifest::{self, Manifest},
     member::{self, NewMember},
     target::{Folder, names, remove, sync_folder},
-    verify::{assemble, examine, no_genesis, small},
+    verify::{assemble, check_against_manifest, low_memory_options, no_genesis},
 };
 use crate::volume;
 use okno_storage::{
@@ -25,7 +25,7 @@ use okno_storage::{
     identity::Member,
     log::EntryKind,
     rocks::RocksEngine,
-    state::{AppliedMark, StateStore},
+    state::{AppliedPosition, StateStore},
 };
 use std::{
     fs::{self, DirBuilder, File},
@@ -38,7 +38,7 @@ use uuid::Uuid;
 /// The name of the work directory that holds an unfinished restore.
 const WORK: &str = "restoring";
 /// The number of entries applied per batch.
-const SLICE: usize = 512;
+const BATCH_ENTRIES: usize = 512;
 
 /// The point up to which the archived log is replayed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -104,7 +104,7 @@ pub struct Restored {
     pub generation: u64,
     /// True if the generation could not be recorded on the target. Another restore from it would then get the
     /// same generation and issue the same case numbers.
-    pub forgotten: bool,
+    pub unrecorded: bool,
     /// The cluster's feature level, which a restore does not change.
     pub level: u32,
     /// Entries applied from the archive.
@@ -116,12 +116,12 @@ pub struct Restored {
     pub archive_ended: bool,
 }
 
-pub fn restore(plan: &Plan<'_>, watch: &dyn Watch) -> Result<Restored, BackupError> {
+pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, BackupError> {
     check_members(plan)?;
     for (_, directory) in &plan.into {
         check_empty(directory)?;
     }
-    let _still = plan.folder.hold_still()?;
+    let _still = plan.folder.lock_shared()?;
     let manifest = choose(plan)?;
     let Some((_, first)) = plan.into.first() else {
         return Err(BackupError::Refused("no directory to restore into was named".into()));
@@ -135,8 +135,8 @@ pub fn restore(plan: &Plan<'_>, watch: &dyn Watch) -> Result<Restored, BackupErr
         remove(&directory.join(WORK))?;
     }
     let work = first.join(WORK);
-    let restored = prepare(plan, &manifest, &work, watch).and_then(|restored| {
-        finish(plan, &manifest, &restored, &work, watch)?;
+    let restored = prepare(plan, &manifest, &work, observer).and_then(|restored| {
+        finish(plan, &manifest, &restored, &work, observer)?;
         Ok(restored)
     });
     if restored.is_err() {
@@ -208,27 +208,27 @@ fn prepare(
     plan: &Plan<'_>,
     manifest: &Manifest,
     work: &Path,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<Restored, BackupError> {
-    assemble(plan.folder, manifest, plan.identities, work, watch)?;
-    examine(work, manifest, watch)?;
-    let engine = RocksEngine::open(work, &small())?;
+    assemble(plan.folder, manifest, plan.identities, work, observer)?;
+    check_against_manifest(work, manifest, observer)?;
+    let engine = RocksEngine::open(work, &low_memory_options())?;
     let shared: Arc<dyn Engine> = Arc::new(engine.clone());
     let mut state = StateStore::open(shared, no_genesis())?;
-    let reached = replay(plan, manifest, &mut state, watch)?;
-    watch.step("digest")?;
-    watch.progress(Phase::Digest, 0, 0);
-    let AppliedMark { index, term, chain, time_ms, .. } = state.mark().clone();
+    let reached = replay(plan, manifest, &mut state, observer)?;
+    observer.step("digest")?;
+    observer.progress(Phase::Digest, 0, 0);
+    let AppliedPosition { index, term, chain, time_ms, .. } = state.position().clone();
     let (digest, level) = (state.reader().view().digest()?, state.reader().level());
     let mut blobs = 0;
-    referenced::each(&state.reader().view(), |_| blobs += 1)?;
+    referenced::for_each(&state.reader().view(), |_| blobs += 1)?;
     drop(state);
     engine.flush()?;
     let archive_ended = match plan.until {
         Until::End | Until::Backup => false,
-        Until::Index(asked) if index < asked => {
+        Until::Index(requested) if index < requested => {
             return Err(BackupError::Refused(format!(
-                "the archive reaches to entry {index}, {asked} was asked for"
+                "the archive reaches to entry {index}, {requested} was asked for"
             )));
         }
         Until::Index(_) => false,
@@ -245,7 +245,7 @@ fn prepare(
         from_cluster: manifest.cluster,
         cluster: plan.cluster,
         generation: claimed.generation,
-        forgotten: claimed.forgotten,
+        unrecorded: claimed.unrecorded,
         level,
         replayed: index - manifest.index,
         blobs,
@@ -265,7 +265,7 @@ fn replay(
     plan: &Plan<'_>,
     manifest: &Manifest,
     state: &mut StateStore,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<Reached, BackupError> {
     let wanted = |archived: &Archived| match plan.until {
         Until::Backup => false,
@@ -278,15 +278,15 @@ fn replay(
     }
     let mut reached = Reached::End;
     let from = (manifest.index, manifest.chain.as_str());
-    archive::read(plan.folder, manifest.generation, from, plan.identities, watch, |header, entries| {
+    archive::read(plan.folder, manifest.generation, from, plan.identities, observer, |header, entries| {
         let all = entries.len();
-        let applied = state.mark().index;
+        let applied = state.position().index;
         // The first segment may begin before the backup.
         let entries: Vec<_> = entries.into_iter().take_while(wanted).map(|archived| archived.entry).collect();
         let whole = entries.len() == all;
         let rest = &entries[entries.iter().take_while(|e| e.index <= applied).count()..];
         apply(state, rest)?;
-        if whole && hex::encode(state.mark().chain) != header.chain {
+        if whole && hex::encode(state.position().chain) != header.chain {
             return Err(BackupError::damaged(
                 format!("archive segment up to entry {}", header.to),
                 "applying it gives another hash chain than the cluster had",
@@ -303,13 +303,13 @@ fn replay(
 fn apply(state: &mut StateStore, entries: &[okno_storage::log::LogEntry]) -> Result<(), BackupError> {
     let mut rest = entries;
     while !rest.is_empty() {
-        let slice = &rest[..rest.len().min(SLICE)];
+        let slice = &rest[..rest.len().min(BATCH_ENTRIES)];
         let last = slice.last().map_or(0, |entry| entry.index);
         let applied = state.apply(slice, last)?;
         let done = usize::try_from(applied.last + 1 - applied.first).unwrap_or(usize::MAX);
         if done == 1 && slice[0].kind == EntryKind::Configuration {
             // Ignore the old cluster's membership changes. The new cluster's members are written at the end.
-            let conf_state = state.mark().conf_state.clone();
+            let conf_state = state.position().conf_state.clone();
             state.set_conf_state(conf_state)?;
         }
         rest = rest.get(done..).unwrap_or_default();
@@ -324,7 +324,7 @@ fn finish(
     manifest: &Manifest,
     restored: &Restored,
     work: &Path,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<(), BackupError> {
     let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
     let genesis =
@@ -339,21 +339,21 @@ fn finish(
     };
     let first = member::rewrite(work, &new)?;
     for (_, directory) in plan.into.iter().skip(1) {
-        watch.step("copy")?;
-        watch.progress(Phase::Write, 0, manifest.bytes());
-        copy_folder(work, &directory.join(WORK), watch)?;
+        observer.step("copy")?;
+        observer.progress(Phase::Write, 0, manifest.bytes());
+        copy_folder(work, &directory.join(WORK), observer)?;
     }
     for (node_id, directory) in &plan.into {
-        watch.step("identity")?;
-        member::settle(directory, &directory.join(WORK), *node_id, &first)?;
+        observer.step("identity")?;
+        member::install(directory, &directory.join(WORK), *node_id, &first)?;
     }
     Ok(())
 }
 
-fn copy_folder(from: &Path, to: &Path, watch: &dyn Watch) -> Result<(), BackupError> {
+fn copy_folder(from: &Path, to: &Path, observer: &dyn Observer) -> Result<(), BackupError> {
     fs::create_dir(to).map_err(BackupError::io(to))?;
     for name in names(from)? {
-        watch.step("file copied")?;
+        observer.step("file copied")?;
         let (source, target) = (from.join(&name), to.join(&name));
         fs::copy(&source, &target)
             .and_then(|_| File::open(&target)?.sync_all())

@@ -4,12 +4,12 @@
 //! newest backup overall is always retained, as is everything that a retained backup needs.
 
 use super::{
-    BackupError, Phase, Watch, archive,
+    BackupError, Observer, Phase, archive,
     files::maintenance,
     manifest::{self, FileEntry, Manifest},
-    objects::{self, Stored},
+    objects::{self, StoredForms},
     scrub::Damage,
-    target::{Folder, Held, names, remove},
+    target::{Folder, WorkLock, names, remove},
 };
 use jiff::{Timestamp, tz::TimeZone};
 use std::collections::{BTreeMap, BTreeSet};
@@ -35,10 +35,10 @@ type PeriodOf = fn(jiff::civil::Date) -> (i16, i16);
 
 /// Returns the ids of the backups that the policy retains. `backups` holds (id, creation time) pairs in any
 /// order.
-pub fn keep(backups: &[(String, i64)], policy: &Policy) -> BTreeSet<String> {
+pub fn select_retained(backups: &[(String, i64)], policy: &Policy) -> BTreeSet<String> {
     let mut newest_first: Vec<&(String, i64)> = backups.iter().collect();
     newest_first.sort_by(|a, b| (b.1, &b.0).cmp(&(a.1, &a.0)));
-    let mut kept: BTreeSet<String> =
+    let mut retained: BTreeSet<String> =
         newest_first.iter().take(policy.last.max(1)).map(|(id, _)| id.clone()).collect();
     let day = |ms: i64| {
         let time = Timestamp::from_millisecond(ms).unwrap_or(Timestamp::UNIX_EPOCH);
@@ -53,11 +53,11 @@ pub fn keep(backups: &[(String, i64)], policy: &Policy) -> BTreeSet<String> {
         let mut seen = BTreeSet::new();
         for (id, time) in &newest_first {
             if seen.len() < count && seen.insert(period(day(*time))) {
-                kept.insert(id.clone());
+                retained.insert(id.clone());
             }
         }
     }
-    kept
+    retained
 }
 
 /// A summary of what [`prune`] deleted, or would delete in a dry run.
@@ -76,7 +76,7 @@ pub struct Pruned {
 
 /// The state of a backup, as far as it can be determined without reading its files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum State {
+pub enum BackupState {
     /// All its files are present with an expected size. Only [`super::verify`] checks their content.
     Complete,
     FilesMissing,
@@ -84,7 +84,7 @@ pub enum State {
     Damaged,
 }
 
-impl State {
+impl BackupState {
     /// Returns the label for this state in a list of backups.
     pub const fn name(self) -> &'static str {
         match self {
@@ -95,19 +95,20 @@ impl State {
     }
 }
 
-pub fn state(folder: &Folder, manifest: &Manifest, stored: &Stored, damage: &Damage) -> State {
-    let place = |sha256: &str| objects::path(folder, &manifest.recipients_name, manifest.sealed(), sha256);
+pub fn state(folder: &Folder, manifest: &Manifest, stored: &StoredForms, damage: &Damage) -> BackupState {
+    let location =
+        |sha256: &str| objects::path(folder, &manifest.recipients_name, manifest.encrypted(), sha256);
     let is_there = |file: &FileEntry| {
         let forms = stored.forms(&manifest.recipients_name, &file.sha256);
         let right = |size| size == file.stored_size || forms.iter().any(|(other, _)| size == *other);
-        place(&file.sha256).metadata().is_ok_and(|m| right(m.len()))
+        location(&file.sha256).metadata().is_ok_and(|m| right(m.len()))
     };
     if !manifest.files().all(is_there) {
-        State::FilesMissing
-    } else if manifest.files().any(|file| damage.has(&place(&file.sha256))) {
-        State::Damaged
+        BackupState::FilesMissing
+    } else if manifest.files().any(|file| damage.has(&location(&file.sha256))) {
+        BackupState::Damaged
     } else {
-        State::Complete
+        BackupState::Complete
     }
 }
 
@@ -116,26 +117,26 @@ pub fn state(folder: &Folder, manifest: &Manifest, stored: &Stored, damage: &Dam
 /// usable backup.
 pub fn prune(
     folder: &Folder,
-    _held: &Held,
+    _held: &WorkLock,
     policy: &Policy,
     dry_run: bool,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<Pruned, BackupError> {
     let listed = manifest::list(folder)?;
-    let stored = Stored::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
+    let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
     let (mut pruned, damage) = (Pruned::default(), Damage::on(folder));
     let usable: Vec<(String, i64)> = listed
         .iter()
         .filter_map(|(id, manifest)| Some((id, manifest.as_ref().ok()?)))
-        .filter(|(_, manifest)| state(folder, manifest, &stored, &damage) == State::Complete)
+        .filter(|(_, manifest)| state(folder, manifest, &stored, &damage) == BackupState::Complete)
         .map(|(id, manifest)| (id.clone(), manifest.created_ms))
         .collect();
-    let kept = keep(&usable, policy);
+    let retained = select_retained(&usable, policy);
     let mut needed = Vec::new();
     for (id, manifest) in &listed {
         match manifest {
-            Ok(_) if usable.iter().any(|(usable, _)| usable == id) && !kept.contains(id) => {
-                watch.step("backup removed")?;
+            Ok(_) if usable.iter().any(|(usable, _)| usable == id) && !retained.contains(id) => {
+                observer.step("backup removed")?;
                 if !dry_run {
                     remove_backup(folder, id)?;
                 }
@@ -146,9 +147,9 @@ pub fn prune(
         }
     }
     if pruned.held_by.is_none() {
-        remove_objects(folder, &needed, dry_run, &mut pruned, watch)?;
-        remove_segments(folder, &needed, dry_run, &mut pruned, watch)?;
-        maintenance::prune(folder, &needed, dry_run, &mut pruned, watch)?;
+        remove_objects(folder, &needed, dry_run, &mut pruned, observer)?;
+        remove_segments(folder, &needed, dry_run, &mut pruned, observer)?;
+        maintenance::prune(folder, &needed, dry_run, &mut pruned, observer)?;
     }
     Ok(pruned)
 }
@@ -157,7 +158,7 @@ pub fn prune(
 fn remove_backup(folder: &Folder, id: &str) -> Result<(), BackupError> {
     let gone = folder.tmp().join(format!("backup-removed-{id}"));
     remove(&gone)?;
-    super::target::put_in_place(&folder.backups().join(id), &gone)?;
+    super::target::rename_durably(&folder.backups().join(id), &gone)?;
     super::target::sync_folder(&folder.backups())?;
     remove(&gone)
 }
@@ -167,25 +168,25 @@ fn remove_objects(
     needed: &[&Manifest],
     dry_run: bool,
     pruned: &mut Pruned,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<(), BackupError> {
     let needed: BTreeSet<std::path::PathBuf> = needed
         .iter()
-        .flat_map(|m| m.files().map(|f| objects::path(folder, &m.recipients_name, m.sealed(), &f.sha256)))
+        .flat_map(|m| m.files().map(|f| objects::path(folder, &m.recipients_name, m.encrypted(), &f.sha256)))
         .collect();
     for recipients in names(&folder.objects())? {
         let recipients = folder.objects().join(recipients);
-        for shelf in names(&recipients)? {
-            let shelf = recipients.join(shelf);
-            for name in names(&shelf)? {
-                let path = shelf.join(name);
+        for partition in names(&recipients)? {
+            let partition = recipients.join(partition);
+            for name in names(&partition)? {
+                let path = partition.join(name);
                 if needed.contains(&path) {
                     continue;
                 }
-                watch.step("object removed")?;
+                observer.step("object removed")?;
                 pruned.bytes += path.metadata().map(|m| m.len()).unwrap_or_default();
                 pruned.objects += 1;
-                watch.progress(Phase::Prune, pruned.objects, 0);
+                observer.progress(Phase::Prune, pruned.objects, 0);
                 if !dry_run {
                     remove(&path)?;
                 }
@@ -202,7 +203,7 @@ fn remove_segments(
     needed: &[&Manifest],
     dry_run: bool,
     pruned: &mut Pruned,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<(), BackupError> {
     let mut oldest: BTreeMap<u64, u64> = BTreeMap::new();
     for manifest in needed {
@@ -215,7 +216,7 @@ fn remove_segments(
         let Some(oldest) = oldest.get(&generation) else { continue };
         let path = folder.archive(generation);
         for name in archive::segments(folder, generation)?.iter().filter(|name| name.to <= *oldest) {
-            watch.step("segment removed")?;
+            observer.step("segment removed")?;
             let path = path.join(name.text());
             pruned.bytes += path.metadata().map(|m| m.len()).unwrap_or_default();
             pruned.segments += 1;
@@ -240,25 +241,25 @@ mod tests {
     #[test]
     fn days_weeks_and_months_are_kept() {
         let backups = daily(400);
-        let kept = keep(&backups, &Policy { last: 1, daily: 7, weekly: 4, monthly: 12 });
+        let retained = select_retained(&backups, &Policy { last: 1, daily: 7, weekly: 4, monthly: 12 });
         for day in 393..400 {
-            assert!(kept.contains(&format!("b{day:04}")), "day {day}");
+            assert!(retained.contains(&format!("b{day:04}")), "day {day}");
         }
-        assert!((7 + 2..=7 + 4 + 12).contains(&kept.len()), "{kept:?}");
-        assert!(keep(&backups, &Policy { last: 1, daily: 0, weekly: 0, monthly: 13 }).len() == 13);
+        assert!((7 + 2..=7 + 4 + 12).contains(&retained.len()), "{retained:?}");
+        assert!(select_retained(&backups, &Policy { last: 1, daily: 0, weekly: 0, monthly: 13 }).len() == 13);
     }
 
     #[test]
     fn the_newest_stays_whatever_the_policy() {
         let none = Policy { last: 0, daily: 0, weekly: 0, monthly: 0 };
-        assert_eq!(keep(&daily(3), &none), BTreeSet::from(["b0002".to_owned()]));
-        assert!(keep(&[], &none).is_empty());
+        assert_eq!(select_retained(&daily(3), &none), BTreeSet::from(["b0002".to_owned()]));
+        assert!(select_retained(&[], &none).is_empty());
     }
 
     #[test]
     fn several_a_day_count_once() {
         let backups: Vec<(String, i64)> = (0..48).map(|n| (format!("b{n:02}"), n * DAY / 24)).collect();
-        let kept = keep(&backups, &Policy { last: 1, daily: 7, weekly: 0, monthly: 0 });
-        assert_eq!(kept, BTreeSet::from(["b23".to_owned(), "b47".to_owned()]));
+        let retained = select_retained(&backups, &Policy { last: 1, daily: 7, weekly: 0, monthly: 0 });
+        assert_eq!(retained, BTreeSet::from(["b23".to_owned(), "b47".to_owned()]));
     }
 }

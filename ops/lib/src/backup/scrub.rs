@@ -8,12 +8,12 @@
 //! only if a manifest still references it after the scan.
 
 use super::{
-    BackupError, Phase, Watch, archive,
+    BackupError, Observer, Phase, archive,
     files::maintenance,
-    manifest, moment, now_ms,
-    objects::{self, Course, Form, Stored},
-    target::{Folder, publish},
-    throttle::Pace,
+    format_time, manifest, now_ms,
+    objects::{self, Progress, StoredForm, StoredForms},
+    target::{Folder, write_atomically},
+    throttle::Throttle,
 };
 use serde::{Deserialize, Serialize};
 use std::{
@@ -26,16 +26,16 @@ use std::{
 /// The file on the target that records the last scrub, so that any node can tell when the next one is due.
 const FILE: &str = "scrubbed.json";
 /// The maximum number of damaged files that the record describes. The rest are only counted.
-const NAMED_MAX: usize = 20;
+const LISTED_MAX: usize = 20;
 /// The maximum interval until the next scrub after damage was found.
-const DAMAGED_AGAIN: Duration = Duration::from_secs(24 * 3_600);
+const RECHECK_AFTER_DAMAGE: Duration = Duration::from_secs(24 * 3_600);
 /// The maximum size of a scrub record. A larger file was not written by a scrub.
 const RECORD_BYTES_MAX: u64 = 64 * 1024;
 
 /// The result of a scrub, as recorded on the target.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Scrubbed {
+pub struct ScrubRecord {
     /// When the scrub ended, in milliseconds since the Unix epoch (`at_ms`) and as text (`at`).
     pub at_ms: i64,
     pub at: String,
@@ -60,22 +60,22 @@ pub struct Damage {
 impl Damage {
     pub fn on(folder: &Folder) -> Self {
         let found = last(folder).unwrap_or_default();
-        let places = found.places.iter().map(|place| folder.path().join(place)).collect();
+        let places = found.places.iter().map(|location| folder.path().join(location)).collect();
         Self { at_ms: found.at_ms, places }
     }
 
-    pub fn has(&self, place: &Path) -> bool {
-        self.places.iter().any(|damaged| damaged == place) && {
-            let written = place.metadata().and_then(|found| found.modified()).ok();
+    pub fn has(&self, location: &Path) -> bool {
+        self.places.iter().any(|damaged| damaged == location) && {
+            let written = location.metadata().and_then(|found| found.modified()).ok();
             let since = written.and_then(|at| at.duration_since(SystemTime::UNIX_EPOCH).ok());
             since.is_none_or(|since| i64::try_from(since.as_millis()).unwrap_or(i64::MAX) <= self.at_ms)
         }
     }
 }
 
-impl Scrubbed {
+impl ScrubRecord {
     /// Returns a one-line description of the damage for an alarm, or `None` if nothing is damaged.
-    pub fn trouble(&self) -> Option<String> {
+    pub fn alarm_text(&self) -> Option<String> {
         let first = self.named.first()?;
         Some(format!("{} of {} files damaged, as {first}", self.damaged, self.files))
     }
@@ -83,7 +83,7 @@ impl Scrubbed {
 
 /// Reads the record of the last scrub. Returns `None` if it is missing or unreadable, which makes a scrub
 /// due.
-pub fn last(folder: &Folder) -> Option<Scrubbed> {
+pub fn last(folder: &Folder) -> Option<ScrubRecord> {
     let path = folder.path().join(FILE);
     if path.metadata().ok()?.len() > RECORD_BYTES_MAX {
         return None;
@@ -92,30 +92,30 @@ pub fn last(folder: &Folder) -> Option<Scrubbed> {
 }
 
 /// Returns the time until the next scrub is due.
-pub fn due_in(last: Option<&Scrubbed>, every: Duration, now_ms: i64) -> Duration {
+pub fn due_in(last: Option<&ScrubRecord>, every: Duration, now_ms: i64) -> Duration {
     let Some(last) = last else { return Duration::ZERO };
     // The next backup will probably fix the damage, so check again soon instead of reporting it for a week.
-    let every = if last.damaged > 0 { every.min(DAMAGED_AGAIN) } else { every };
+    let every = if last.damaged > 0 { every.min(RECHECK_AFTER_DAMAGE) } else { every };
     // A record from the future comes from a wrong clock: do not wait for it.
     let since = Duration::from_millis(u64::try_from(now_ms - last.at_ms).unwrap_or(u64::MAX));
     every.saturating_sub(since)
 }
 
 /// The acceptable stored forms of each object, by path.
-type Files = BTreeMap<PathBuf, Vec<Form>>;
+type Files = BTreeMap<PathBuf, Vec<StoredForm>>;
 
 /// Returns every object that a manifest references, and descriptions of the manifests that cannot be read.
 fn named(folder: &Folder) -> Result<(Files, Vec<String>), BackupError> {
     let listed = manifest::list(folder)?;
-    let stored = Stored::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
+    let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
     let (mut files, mut unread) = (Files::new(), Vec::new());
     for (id, manifest) in &listed {
         match manifest {
             Ok(manifest) => {
                 let by = &manifest.recipients_name;
                 files.extend(manifest.files().map(|file| {
-                    let place = objects::path(folder, by, manifest.sealed(), &file.sha256);
-                    (place, stored.forms(by, &file.sha256).to_vec())
+                    let location = objects::path(folder, by, manifest.encrypted(), &file.sha256);
+                    (location, stored.forms(by, &file.sha256).to_vec())
                 }));
             }
             // A newer binary wrote this backup, so this one cannot check it.
@@ -130,47 +130,48 @@ fn named(folder: &Folder) -> Result<(Files, Vec<String>), BackupError> {
 
 /// Reads everything in the folder at up to `rate` bytes per second (0 means unlimited), and records the
 /// result on the target.
-pub fn scrub(folder: &Folder, rate: u64, watch: &dyn Watch) -> Result<Scrubbed, BackupError> {
+pub fn scrub(folder: &Folder, rate: u64, observer: &dyn Observer) -> Result<ScrubRecord, BackupError> {
     let (files, mut damaged) = named(folder)?;
-    let total = files.values().filter_map(|said| said.last()).map(|(size, _)| *size).sum();
-    let mut course = Course { watch, pace: Pace::new(rate), phase: Phase::Read, done: 0, total };
+    let total = files.values().filter_map(|forms| forms.last()).map(|(size, _)| *size).sum();
+    let mut progress =
+        Progress { observer, throttle: Throttle::new(rate), phase: Phase::Read, done: 0, total };
     let (mut suspects, mut places) = (Vec::new(), Vec::new());
     let mut read = files.len() as u64;
-    for (place, said) in &files {
-        if let Err(detail) = objects::read_stored(place, &mut course)?.and_then(|found| {
-            if said.contains(&found) { Ok(()) } else { Err("does not match its SHA-256 as stored".into()) }
+    for (location, forms) in &files {
+        if let Err(detail) = objects::read_stored(location, &mut progress)?.and_then(|found| {
+            if forms.contains(&found) { Ok(()) } else { Err("does not match its SHA-256 as stored".into()) }
         }) {
-            suspects.push((place, format!("{}: {detail}", place.display())));
+            suspects.push((location, format!("{}: {detail}", location.display())));
         }
     }
     for generation in archive::generations(folder)? {
-        let (segments, found) = archive::scrub(folder, generation, &mut course)?;
+        let (segments, found) = archive::scrub(folder, generation, &mut progress)?;
         read += segments;
         damaged.extend(found);
     }
-    let (blobs, found) = maintenance::scrub(folder, &mut course)?;
+    let (blobs, found) = maintenance::scrub(folder, &mut progress)?;
     read += blobs;
     damaged.extend(found);
     if !suspects.is_empty() {
         let (still, _) = named(folder)?;
-        for (place, detail) in suspects.into_iter().filter(|(place, _)| still.contains_key(*place)) {
-            places.extend(place.strip_prefix(folder.path()).ok().map(Path::to_owned));
+        for (location, detail) in suspects.into_iter().filter(|(location, _)| still.contains_key(*location)) {
+            places.extend(location.strip_prefix(folder.path()).ok().map(Path::to_owned));
             damaged.push(detail);
         }
     }
-    places.truncate(NAMED_MAX);
+    places.truncate(LISTED_MAX);
     let at_ms = now_ms();
-    let scrubbed = Scrubbed {
+    let scrubbed = ScrubRecord {
         at_ms,
-        at: moment(at_ms),
+        at: format_time(at_ms),
         files: read,
-        bytes: course.done,
+        bytes: progress.done,
         damaged: damaged.len() as u64,
-        named: damaged.into_iter().take(NAMED_MAX).collect(),
+        named: damaged.into_iter().take(LISTED_MAX).collect(),
         places,
     };
-    watch.step("scrubbed")?;
+    observer.step("scrubbed")?;
     let text = serde_json::to_vec_pretty(&scrubbed).expect("plain values have a JSON form");
-    publish(&folder.path().join(format!(".{FILE}.new")), &folder.path().join(FILE), &text)?;
+    write_atomically(&folder.path().join(format!(".{FILE}.new")), &folder.path().join(FILE), &text)?;
     Ok(scrubbed)
 }

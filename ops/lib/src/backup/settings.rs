@@ -1,7 +1,7 @@
 //! The section `[backup]` of a node's settings.
 
 use super::{crypt::Recipients, retention::Policy};
-use okno_settings::{ByteSize, Wrong, at_least, between, section};
+use okno_settings::{ByteSize, InvalidSetting, at_least, between, section};
 use std::{path::PathBuf, time::Duration};
 
 section! {
@@ -42,13 +42,14 @@ section! {
         /// because anyone who can read a backup would get them.
         more_files: Vec<PathBuf> = Vec::new();
     }
-    check = usable;
+    check = validate;
 }
 
-fn usable(backup: &BackupSection) -> Result<(), Wrong> {
-    Recipients::parse(&backup.recipients).map_err(|error| Wrong::new("recipients", error.to_string()))?;
+fn validate(backup: &BackupSection) -> Result<(), InvalidSetting> {
+    Recipients::parse(&backup.recipients)
+        .map_err(|error| InvalidSetting::new("recipients", error.to_string()))?;
     if !backup.target.as_os_str().is_empty() && !backup.target.is_absolute() {
-        return Err(Wrong::new("target", "expected an absolute path"));
+        return Err(InvalidSetting::new("target", "expected an absolute path"));
     }
     Ok(())
 }

@@ -10,15 +10,16 @@
 //! earlier backups.
 
 use super::{
-    BackupError, Phase, Watch,
+    BackupError, Observer, Phase,
     crypt::Recipients,
     files::copy::Copier,
+    format_time,
     manifest::{FILE, FORMAT, FileEntry, Manifest, MemberEntry, SUM, readable},
-    moment, now_ms,
-    objects::{Course, Stored, store},
-    target::{Folder, Held, names, put_in_place, remove, sync_folder},
-    throttle::Pace,
-    verify::Copy,
+    now_ms,
+    objects::{Progress, StoredForms, store},
+    target::{Folder, WorkLock, names, remove, rename_durably, sync_folder},
+    throttle::Throttle,
+    verify::DbSnapshot,
 };
 use okno_storage::{error::StorageError, files::Files};
 use std::{
@@ -42,7 +43,7 @@ impl<F: Fn(&Path) -> Result<(), StorageError>> Source for F {
 
 /// The information that a backup records besides the database.
 #[derive(Clone)]
-pub struct Facts {
+pub struct BackupInfo {
     pub cluster_name: String,
     pub generation: u64,
     /// The initial value h₀ of the hash chain, from the node's identity.
@@ -70,43 +71,44 @@ pub struct Options<'a> {
 /// [`super::target::Work::Backup`].
 pub fn take(
     folder: &Folder,
-    held: &mut Held,
+    lock: &mut WorkLock,
     source: &dyn Source,
-    facts: &Facts,
+    info: &BackupInfo,
     options: &Options<'_>,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<Manifest, BackupError> {
     let begun = Instant::now();
-    let copy = options.work.join("checkpoint");
+    let checkpoint_dir = options.work.join("checkpoint");
     // Remove the leftovers of an interrupted backup.
-    remove(&copy)?;
+    remove(&checkpoint_dir)?;
     remove(&options.work.join("checkpoint.tmp"))?;
-    watch.step("checkpoint")?;
-    watch.progress(Phase::Copy, 0, 0);
-    source.checkpoint(&copy)?;
-    let taken = from_copy(folder, held, &copy, facts, options, begun, watch);
+    observer.step("checkpoint")?;
+    observer.progress(Phase::Copy, 0, 0);
+    source.checkpoint(&checkpoint_dir)?;
+    let taken = from_checkpoint(folder, lock, &checkpoint_dir, info, options, begun, observer);
     // Always remove the checkpoint, because its hard links would keep deleted tables on the node's disk.
-    let removed = remove(&copy);
+    let removed = remove(&checkpoint_dir);
     let manifest = taken?;
     removed?;
     Ok(manifest)
 }
 
-fn from_copy(
+fn from_checkpoint(
     folder: &Folder,
-    held: &mut Held,
-    copy: &Path,
-    facts: &Facts,
+    lock: &mut WorkLock,
+    checkpoint_dir: &Path,
+    info: &BackupInfo,
     options: &Options<'_>,
     begun: Instant,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<Manifest, BackupError> {
     let created_ms = now_ms();
-    watch.step("digest")?;
-    watch.progress(Phase::Digest, 0, 0);
-    let opened = Copy::open(copy)?;
-    let course = Course { watch, pace: Pace::new(options.rate), phase: Phase::Digest, done: 0, total: 0 };
-    let (mark, digest) = (opened.mark.clone(), opened.digest(course)?);
+    observer.step("digest")?;
+    observer.progress(Phase::Digest, 0, 0);
+    let opened = DbSnapshot::open(checkpoint_dir)?;
+    let progress =
+        Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Digest, done: 0, total: 0 };
+    let (mark, digest) = (opened.mark.clone(), opened.digest(progress)?);
     let (level, (cluster, members)) = (opened.level, opened.founding.clone());
     if cluster != folder.cluster {
         return Err(BackupError::Refused(format!(
@@ -115,26 +117,27 @@ fn from_copy(
         )));
     }
     let earlier = readable(folder)?;
-    let mut stored = Stored::of(&earlier);
-    let database: Vec<(String, PathBuf)> = names(copy)?
+    let mut stored = StoredForms::of(&earlier);
+    let database: Vec<(String, PathBuf)> = names(checkpoint_dir)?
         .into_iter()
-        .filter(|name| belongs(name))
-        .map(|name| (name.clone(), copy.join(name)))
+        .filter(|name| is_data_file(name))
+        .map(|name| (name.clone(), checkpoint_dir.join(name)))
         .collect();
     let mut total = 0;
-    for (_, path) in database.iter().chain(&facts.software) {
+    for (_, path) in database.iter().chain(&info.software) {
         // A new file is read twice: once to hash it and once to copy it.
         total += path.metadata().map_err(BackupError::io(path))?.len();
     }
-    let mut course = Course { watch, pace: Pace::new(options.rate), phase: Phase::Store, done: 0, total };
+    let mut progress =
+        Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Store, done: 0, total };
     let mut new_bytes = 0;
     let mut put = |files: &[(String, PathBuf)],
-                   course: &mut Course<'_>|
+                   progress: &mut Progress<'_>|
      -> Result<Vec<FileEntry>, BackupError> {
         let mut entries = Vec::new();
         for (name, path) in files {
             let (entry, new) =
-                store(folder, held, options.recipients, &stored, (name.as_str(), path.as_path()), course)?;
+                store(folder, lock, options.recipients, &stored, (name.as_str(), path.as_path()), progress)?;
             if new {
                 new_bytes += entry.stored_size;
                 stored.note(&options.recipients.name(), &entry);
@@ -143,28 +146,29 @@ fn from_copy(
         }
         Ok(entries)
     };
-    let database = put(&database, &mut course)?;
-    let software = put(&facts.software, &mut course)?;
-    let course = Course { watch, pace: Pace::new(options.rate), phase: Phase::Blobs, done: 0, total: 0 };
-    let mut copier = Copier { folder, held, recipients: options.recipients, store: options.store, course };
-    copier.all(&opened.view(), mark.index, options.files_within)?;
+    let database = put(&database, &mut progress)?;
+    let software = put(&info.software, &mut progress)?;
+    let progress =
+        Progress { observer, throttle: Throttle::new(options.rate), phase: Phase::Blobs, done: 0, total: 0 };
+    let mut copier = Copier { folder, lock, recipients: options.recipients, store: options.store, progress };
+    copier.copy_referenced(&opened.view(), mark.index, options.files_within)?;
     drop(opened);
     let manifest = Manifest {
         format: FORMAT,
         id: Manifest::id_of(created_ms, mark.index),
         cluster,
-        cluster_name: facts.cluster_name.clone(),
-        generation: facts.generation,
-        genesis: hex::encode(facts.genesis),
-        node: facts.node,
+        cluster_name: info.cluster_name.clone(),
+        generation: info.generation,
+        genesis: hex::encode(info.genesis),
+        node: info.node,
         created_ms,
-        created: moment(created_ms),
+        created: format_time(created_ms),
         index: mark.index,
         term: mark.term,
         chain: hex::encode(mark.chain),
         digest: hex::encode(digest),
         time_ms: mark.time_ms,
-        time: moment(mark.time_ms),
+        time: format_time(mark.time_ms),
         level,
         members: members
             .into_iter()
@@ -174,7 +178,7 @@ fn from_copy(
                 incarnation: m.incarnation,
             })
             .collect(),
-        version: facts.version.clone(),
+        version: info.version.clone(),
         recipients_name: options.recipients.name(),
         recipients: options.recipients.texts().to_vec(),
         database,
@@ -182,27 +186,27 @@ fn from_copy(
         new_bytes,
         seconds: begun.elapsed().as_secs_f64(),
     };
-    publish(folder, held, &manifest, watch)?;
+    publish(folder, lock, &manifest, observer)?;
     Ok(manifest)
 }
 
 /// Returns true if a file of the checkpoint belongs in the backup. RocksDB's info log and lock file do not.
-fn belongs(name: &str) -> bool {
+fn is_data_file(name: &str) -> bool {
     name != "LOCK" && name != "LOG" && !name.starts_with("LOG.old")
 }
 
 fn publish(
     folder: &Folder,
-    held: &mut Held,
+    lock: &mut WorkLock,
     manifest: &Manifest,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<(), BackupError> {
-    watch.step("manifest")?;
-    let place = folder.backups().join(&manifest.id);
-    if place.exists() {
-        return Err(BackupError::Refused(format!("{} is there already", place.display())));
+    observer.step("manifest")?;
+    let location = folder.backups().join(&manifest.id);
+    if location.exists() {
+        return Err(BackupError::Refused(format!("{} is there already", location.display())));
     }
-    let temporary = held.temporary();
+    let temporary = lock.temporary();
     fs::create_dir(&temporary).map_err(BackupError::io(&temporary))?;
     let (text, sum) = manifest.encode();
     for (name, bytes) in [(FILE, text), (SUM, sum)] {
@@ -212,6 +216,6 @@ fn publish(
             .map_err(BackupError::io(&path))?;
     }
     sync_folder(&temporary)?;
-    watch.step("manifest written")?;
-    put_in_place(&temporary, &place)
+    observer.step("manifest written")?;
+    rename_durably(&temporary, &location)
 }

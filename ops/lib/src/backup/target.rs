@@ -76,7 +76,7 @@ impl Target {
             )));
         }
         let text = serde_json::to_vec(&Marker { format: TARGET_FORMAT }).expect("a number has a JSON form");
-        publish(&root.join(format!(".{MARKER}.new")), &root.join(MARKER), &text)?;
+        write_atomically(&root.join(format!(".{MARKER}.new")), &root.join(MARKER), &text)?;
         Self::open(root)
     }
 
@@ -187,24 +187,24 @@ impl Folder {
 
     /// Acquires the exclusive lock for `work`, recording `holder` in the lock file, and deletes the temporary
     /// files of an interrupted holder.
-    pub fn take_on(&self, work: Work, holder: &str) -> Result<Held, BackupError> {
+    pub fn lock_exclusive(&self, work: Work, holder: &str) -> Result<WorkLock, BackupError> {
         for folder in [self.path.clone(), self.backups(), self.objects(), self.tmp()] {
             make_folder(&folder)?;
         }
-        let held = self.lock(work, holder, libc::LOCK_EX)?;
+        let guard = self.lock(work, holder, libc::LOCK_EX)?;
         for name in names(&self.tmp())? {
             if name.starts_with(work.name()) {
                 remove(&self.tmp().join(name))?;
             }
         }
-        Ok(held)
+        Ok(guard)
     }
 
     /// Acquires a shared lock that blocks backup writers while backups are being read. Returns `None` on a
     /// read-only medium, where no lock is needed.
-    pub fn hold_still(&self) -> Result<Option<Held>, BackupError> {
+    pub fn lock_shared(&self) -> Result<Option<WorkLock>, BackupError> {
         match self.lock(Work::Backup, "", libc::LOCK_SH) {
-            Ok(held) => Ok(Some(held)),
+            Ok(guard) => Ok(Some(guard)),
             Err(BackupError::Io { source, .. })
                 if matches!(source.raw_os_error(), Some(libc::EROFS | libc::EACCES | libc::EPERM)) =>
             {
@@ -215,7 +215,7 @@ impl Folder {
     }
 
     #[allow(unsafe_code)]
-    fn lock(&self, work: Work, holder: &str, how: libc::c_int) -> Result<Held, BackupError> {
+    fn lock(&self, work: Work, holder: &str, how: libc::c_int) -> Result<WorkLock, BackupError> {
         let path = self.path.join(format!("{}.lock", work.name()));
         let mut file = OpenOptions::new()
             .create(true)
@@ -236,20 +236,20 @@ impl Folder {
                 .and_then(|()| file.write_all(holder.as_bytes()))
                 .map_err(BackupError::io(&path))?;
         }
-        Ok(Held { _file: file, temporary: self.tmp(), work, count: 0 })
+        Ok(WorkLock { _file: file, temporary: self.tmp(), work, count: 0 })
     }
 }
 
 /// A lock on one kind of [`Work`] in a folder. It is released on drop.
 #[derive(Debug)]
-pub struct Held {
+pub struct WorkLock {
     _file: File,
     temporary: PathBuf,
     work: Work,
     count: u64,
 }
 
-impl Held {
+impl WorkLock {
     /// Returns a unique path for a temporary file.
     pub fn temporary(&mut self) -> PathBuf {
         self.count += 1;
@@ -258,15 +258,15 @@ impl Held {
 }
 
 /// Writes `bytes` to `path` atomically and durably, by way of the file `temporary`.
-pub fn publish(temporary: &Path, path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
+pub fn write_atomically(temporary: &Path, path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
     let mut file = File::create(temporary).map_err(BackupError::io(temporary))?;
     file.write_all(bytes).and_then(|()| file.sync_all()).map_err(BackupError::io(temporary))?;
     drop(file);
-    put_in_place(temporary, path)
+    rename_durably(temporary, path)
 }
 
 /// Renames a complete, synced file or directory to `path`, and syncs the parent directory.
-pub fn put_in_place(temporary: &Path, path: &Path) -> Result<(), BackupError> {
+pub fn rename_durably(temporary: &Path, path: &Path) -> Result<(), BackupError> {
     fs::rename(temporary, path).map_err(BackupError::io(path))?;
     sync_folder(path.parent().unwrap_or(Path::new(".")))
 }

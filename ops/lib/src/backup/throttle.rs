@@ -9,20 +9,20 @@ const PAUSE_MIN: Duration = Duration::from_millis(5);
 /// A blocking rate limiter.
 ///
 /// Invariant: the bytes let through since `begun` never exceed `rate` per second by more than one piece.
-pub struct Pace {
+pub struct Throttle {
     /// The limit in bytes per second; 0 means unlimited.
     rate: u64,
     begun: Instant,
     bytes: u64,
 }
 
-impl Pace {
+impl Throttle {
     pub fn new(rate: u64) -> Self {
         Self { rate, begun: Instant::now(), bytes: 0 }
     }
 
     /// Records `bytes` as transferred, and sleeps if the transfer is ahead of the rate.
-    pub fn moved(&mut self, bytes: usize) {
+    pub fn consume(&mut self, bytes: usize) {
         self.bytes += bytes as u64;
         let pause = self.due().saturating_sub(self.begun.elapsed());
         if pause >= PAUSE_MIN {
@@ -40,9 +40,9 @@ impl Pace {
 
 /// Lowers the calling thread's CPU and disk priority. If the kernel refuses, the rate limit still bounds the
 /// work.
-pub fn be_humble() {
+pub fn lower_priority() {
     priority::lower(0);
-    priority::last_at_the_disk();
+    priority::set_idle_io();
 }
 
 #[cfg(test)]
@@ -51,19 +51,19 @@ mod tests {
 
     #[test]
     fn a_rate_is_a_time_per_byte_and_none_is_none() {
-        let mut pace = Pace::new(1024 * 1024);
-        pace.bytes = 512 * 1024;
-        assert_eq!(pace.due(), Duration::from_millis(500));
-        let free = Pace { rate: 0, begun: Instant::now(), bytes: u64::MAX };
+        let mut throttle = Throttle::new(1024 * 1024);
+        throttle.bytes = 512 * 1024;
+        assert_eq!(throttle.due(), Duration::from_millis(500));
+        let free = Throttle { rate: 0, begun: Instant::now(), bytes: u64::MAX };
         assert_eq!(free.due(), Duration::ZERO);
     }
 
     #[test]
     fn moving_takes_the_time_it_may() {
         let begun = Instant::now();
-        let mut pace = Pace::new(1024 * 1024);
+        let mut throttle = Throttle::new(1024 * 1024);
         for _ in 0..4 {
-            pace.moved(16 * 1024);
+            throttle.consume(16 * 1024);
         }
         assert!(begun.elapsed() >= Duration::from_millis(50), "64 KiB at 1 MiB/s take 62 ms");
     }

@@ -2,13 +2,13 @@
 //! chain and the digest of all rows.
 
 use super::{
-    BackupError, Phase, Watch, archive,
+    BackupError, Observer, Phase, archive,
     crypt::Identities,
     files::maintenance,
     manifest::Manifest,
-    objects::{Course, PIECE, Stored, fetch},
+    objects::{BUFFER_BYTES, Progress, StoredForms, fetch},
     target::Folder,
-    throttle::Pace,
+    throttle::Throttle,
 };
 use bytes::Bytes;
 use okno_settings::ByteSize;
@@ -16,7 +16,7 @@ use okno_storage::{
     chain_step,
     commit::MemberRecord,
     rocks::{RocksEngine, RocksOptions, StorageSection},
-    state::{AppliedMark, Genesis, StateReader, StateStore, StateView},
+    state::{AppliedPosition, Genesis, StateReader, StateStore, StateView},
 };
 use std::{fs, path::Path, sync::Arc};
 use uuid::Uuid;
@@ -26,7 +26,7 @@ const ROWS: usize = 2_000;
 
 /// Returns RocksDB options with small caches. A snapshot is read only once, so large caches would just take
 /// memory from a node on the same host.
-pub fn small() -> RocksOptions {
+pub fn low_memory_options() -> RocksOptions {
     RocksOptions {
         section: StorageSection {
             block_cache: ByteSize::mib(8),
@@ -45,36 +45,36 @@ pub fn no_genesis() -> Genesis {
 }
 
 /// A database snapshot opened read-only, with its applied position, feature level and founding record.
-pub struct Copy {
+pub struct DbSnapshot {
     reader: StateReader,
-    pub mark: AppliedMark,
+    pub mark: AppliedPosition,
     pub level: u32,
     pub founding: (Uuid, Vec<MemberRecord>),
 }
 
-impl Copy {
+impl DbSnapshot {
     pub fn open(path: &Path) -> Result<Self, BackupError> {
-        let engine = RocksEngine::open_read_only(path, &small())?;
+        let engine = RocksEngine::open_read_only(path, &low_memory_options())?;
         let state = StateStore::open(Arc::new(engine), no_genesis())?;
         let view = state.reader().view();
         let founding = view.founding()?.ok_or_else(|| {
             BackupError::Refused("the cluster has not begun yet: there is nothing to back up".into())
         })?;
-        Ok(Self { mark: view.mark()?, level: view.level()?, founding, reader: state.reader() })
+        Ok(Self { mark: view.position()?, level: view.level()?, founding, reader: state.reader() })
     }
 
     pub fn view(&self) -> StateView {
         self.reader.view()
     }
 
-    /// Computes the digest of all rows, at the rate that `course` allows.
-    pub fn digest(&self, mut course: Course<'_>) -> Result<[u8; 32], BackupError> {
+    /// Computes the digest of all rows, at the rate that `progress` allows.
+    pub fn digest(&self, mut progress: Progress<'_>) -> Result<[u8; 32], BackupError> {
         let mut piece = 0;
         self.reader.view().digest_with(&mut |bytes| {
             piece += bytes;
-            if piece >= PIECE {
-                course.watch.step("rows")?;
-                course.moved(std::mem::take(&mut piece));
+            if piece >= BUFFER_BYTES {
+                progress.observer.step("rows")?;
+                progress.advance(std::mem::take(&mut piece));
             }
             Ok(())
         })
@@ -82,13 +82,13 @@ impl Copy {
 
     /// Recomputes the hash chain over all journal rows, from `genesis` up to the applied index, and compares
     /// it at every row.
-    pub fn check_chain(&self, genesis: [u8; 32], watch: &dyn Watch) -> Result<(), BackupError> {
+    pub fn check_chain(&self, genesis: [u8; 32], observer: &dyn Observer) -> Result<(), BackupError> {
         let view = self.reader.view();
         let damaged = |detail: String| BackupError::damaged("journal", detail);
         let (mut at, mut chain) = (0, genesis);
         loop {
-            watch.step("chain")?;
-            watch.progress(Phase::Chain, at, self.mark.index);
+            observer.step("chain")?;
+            observer.progress(Phase::Chain, at, self.mark.index);
             let rows = view.journal(at, ROWS)?;
             if rows.is_empty() {
                 break;
@@ -122,53 +122,62 @@ pub fn assemble(
     manifest: &Manifest,
     identities: &Identities,
     into: &Path,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<(), BackupError> {
     fs::create_dir_all(into).map_err(BackupError::io(into))?;
-    let mut course =
-        Course { watch, pace: Pace::new(0), phase: Phase::Read, done: 0, total: manifest.bytes() };
-    let sealed = manifest.sealed().then_some(identities);
-    let stored = Stored::on(folder)?;
+    let mut progress = Progress {
+        observer,
+        throttle: Throttle::new(0),
+        phase: Phase::Read,
+        done: 0,
+        total: manifest.bytes(),
+    };
+    let sealed = manifest.encrypted().then_some(identities);
+    let stored = StoredForms::on(folder)?;
     for file in &manifest.database {
         let path = into.join(&file.name);
-        fetch(folder, sealed, &manifest.recipients_name, file, &stored, Some(&path), &mut course)?;
+        fetch(folder, sealed, &manifest.recipients_name, file, &stored, Some(&path), &mut progress)?;
         // A restore needs the file to be durable. The sync costs a verification little time.
         fs::File::open(&path).and_then(|file| file.sync_all()).map_err(BackupError::io(&path))?;
     }
     for file in &manifest.software {
-        fetch(folder, sealed, &manifest.recipients_name, file, &stored, None, &mut course)?;
+        fetch(folder, sealed, &manifest.recipients_name, file, &stored, None, &mut progress)?;
     }
     Ok(())
 }
 
 /// Opens a snapshot and checks it against the manifest: its cluster, position, feature level, digest and hash
 /// chain.
-pub fn examine(path: &Path, manifest: &Manifest, watch: &dyn Watch) -> Result<(), BackupError> {
-    let copy = Copy::open(path)?;
-    let place = format!("backup {}", manifest.id);
-    let check = |what: &str, found: String, said: String| {
-        if found == said {
+pub fn check_against_manifest(
+    path: &Path,
+    manifest: &Manifest,
+    observer: &dyn Observer,
+) -> Result<(), BackupError> {
+    let snapshot = DbSnapshot::open(path)?;
+    let location = format!("backup {}", manifest.id);
+    let check = |what: &str, found: String, expected: String| {
+        if found == expected {
             Ok(())
         } else {
             Err(BackupError::damaged(
-                &place,
-                format!("{what} of the data is {found}, the manifest says {said}"),
+                &location,
+                format!("{what} of the data is {found}, the manifest says {expected}"),
             ))
         }
     };
-    check("cluster", copy.founding.0.to_string(), manifest.cluster.to_string())?;
-    check("index", copy.mark.index.to_string(), manifest.index.to_string())?;
-    check("term", copy.mark.term.to_string(), manifest.term.to_string())?;
-    check("chain", hex::encode(copy.mark.chain), manifest.chain.clone())?;
-    check("level", copy.level.to_string(), manifest.level.to_string())?;
-    watch.step("digest")?;
-    watch.progress(Phase::Digest, 0, 0);
-    let course = Course { watch, pace: Pace::new(0), phase: Phase::Digest, done: 0, total: 0 };
-    check("digest", hex::encode(copy.digest(course)?), manifest.digest.clone())?;
+    check("cluster", snapshot.founding.0.to_string(), manifest.cluster.to_string())?;
+    check("index", snapshot.mark.index.to_string(), manifest.index.to_string())?;
+    check("term", snapshot.mark.term.to_string(), manifest.term.to_string())?;
+    check("chain", hex::encode(snapshot.mark.chain), manifest.chain.clone())?;
+    check("level", snapshot.level.to_string(), manifest.level.to_string())?;
+    observer.step("digest")?;
+    observer.progress(Phase::Digest, 0, 0);
+    let progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Digest, done: 0, total: 0 };
+    check("digest", hex::encode(snapshot.digest(progress)?), manifest.digest.clone())?;
     let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
     let genesis =
-        genesis.ok_or_else(|| BackupError::damaged(&place, "has no beginning of the hash chain"))?;
-    copy.check_chain(genesis, watch)
+        genesis.ok_or_else(|| BackupError::damaged(&location, "has no beginning of the hash chain"))?;
+    snapshot.check_chain(genesis, observer)
 }
 
 /// The result of a successful verification.
@@ -182,7 +191,7 @@ pub struct Verified {
     /// nothing is archived.
     pub archived_to: u64,
     /// The result for the files stored outside the log, both those of the backup and those added later.
-    pub blobs: maintenance::Read,
+    pub blobs: maintenance::VerifiedFiles,
 }
 
 /// Verifies a backup and the log archived after it. The database is assembled in a temporary directory under
@@ -192,21 +201,28 @@ pub fn verify(
     id: &str,
     identities: &Identities,
     scratch: &Path,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<Verified, BackupError> {
-    let _still = folder.hold_still()?;
+    let _still = folder.lock_shared()?;
     let manifest = Manifest::load(folder, id)?;
-    let copy = scratch.join(format!("okno-verify-{}", std::process::id()));
-    super::target::remove(&copy)?;
-    let found = assemble(folder, &manifest, identities, &copy, watch).and_then(|()| {
-        examine(&copy, &manifest, watch)?;
-        let mut course = Course { watch, pace: Pace::new(0), phase: Phase::Blobs, done: 0, total: 0 };
-        maintenance::verify(folder, &manifest, &Copy::open(&copy)?.view(), identities, &mut course)
+    let snapshot = scratch.join(format!("okno-verify-{}", std::process::id()));
+    super::target::remove(&snapshot)?;
+    let found = assemble(folder, &manifest, identities, &snapshot, observer).and_then(|()| {
+        check_against_manifest(&snapshot, &manifest, observer)?;
+        let mut progress =
+            Progress { observer, throttle: Throttle::new(0), phase: Phase::Blobs, done: 0, total: 0 };
+        maintenance::verify(
+            folder,
+            &manifest,
+            &DbSnapshot::open(&snapshot)?.view(),
+            identities,
+            &mut progress,
+        )
     });
-    let removed = super::target::remove(&copy);
+    let removed = super::target::remove(&snapshot);
     let blobs = found?;
     removed?;
-    let archived_to = archive::check(folder, &manifest, identities, watch)?;
+    let archived_to = archive::check(folder, &manifest, identities, observer)?;
     Ok(Verified {
         id: manifest.id.clone(),
         files: manifest.files().count(),

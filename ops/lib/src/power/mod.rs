@@ -21,7 +21,7 @@ pub mod reading;
 pub mod settings;
 
 pub use nut::{Login, UpsAddress};
-pub use policy::{Action, Condition, Figures, Kind, PowerWatch, Words};
-pub use poll::{Polled, poll};
-pub use reading::{Doubt, Heard, Reading, Silence, Supply, Weakness};
+pub use policy::{Action, AlarmText, Condition, Figures, PowerAlarm, PowerPolicy};
+pub use poll::{PollResult, poll};
+pub use reading::{PollError, PollOutcome, PowerSource, Reading, ReadingWarning, Weakness};
 pub use settings::{PowerSection, SUPPLIES_MAX, UpsSection};

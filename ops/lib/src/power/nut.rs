@@ -1,7 +1,7 @@
 //! A client for the line-based request-response protocol of Network UPS Tools' `upsd`. The peer is not
 //! trusted, so the length of a line, the number of lines and the duration of an exchange are all bounded.
 
-use super::reading::Silence;
+use super::reading::PollError;
 use std::{collections::BTreeMap, fmt, str::FromStr, time::Duration};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
@@ -20,7 +20,7 @@ const VARIABLES_MAX: usize = 2_000;
 /// The timeout for connecting and for one exchange. It can be short because `upsd` runs on this host or in
 /// the same room. Two timeouts plus one polling pause must fit within the 5 s in which staff are to be
 /// notified of a mains failure.
-pub const EXCHANGE_MAX: Duration = Duration::from_secs(2);
+pub const EXCHANGE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The address of a UPS in NUT's notation, `name@host[:port]`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,11 +34,11 @@ impl FromStr for UpsAddress {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let wrong = || format!("expected name@host or name@host:port, found {text:?}");
-        let (ups, server) = text.split_once('@').ok_or_else(wrong)?;
+        let invalid = || format!("expected name@host or name@host:port, found {text:?}");
+        let (ups, server) = text.split_once('@').ok_or_else(invalid)?;
         // A colon inside brackets is part of an IPv6 address.
         let (host, port) = match server.rsplit_once(':') {
-            Some((host, port)) if !port.contains(']') => (host, port.parse().map_err(|_| wrong())?),
+            Some((host, port)) if !port.contains(']') => (host, port.parse().map_err(|_| invalid())?),
             _ => (server, PORT),
         };
         let host = host.trim_start_matches('[').trim_end_matches(']');
@@ -50,7 +50,7 @@ impl FromStr for UpsAddress {
         if plain(ups) && plain(host) && port != 0 {
             Ok(Self { ups: ups.to_owned(), host: host.to_owned(), port })
         } else {
-            Err(wrong())
+            Err(invalid())
         }
     }
 }
@@ -84,17 +84,17 @@ pub struct Session {
 }
 
 impl Session {
-    pub async fn open(address: &UpsAddress) -> Result<Self, Silence> {
-        let unreachable = |error: &dyn fmt::Display| Silence::Unreachable(error.to_string());
+    pub async fn open(address: &UpsAddress) -> Result<Self, PollError> {
+        let unreachable = |error: &dyn fmt::Display| PollError::Unreachable(error.to_string());
         let connecting = TcpStream::connect((address.host.as_str(), address.port));
-        let stream = within(async { connecting.await.map_err(|error| unreachable(&error)) }).await?;
+        let stream = with_timeout(async { connecting.await.map_err(|error| unreachable(&error)) }).await?;
         stream.set_nodelay(true).map_err(|error| unreachable(&error))?;
         let (read, out) = stream.into_split();
         Ok(Self { lines: BufReader::new(read), out, ups: address.ups.clone(), logged_in: false })
     }
 
     /// Logs in, unless already logged in. The login lasts as long as the connection.
-    pub async fn log_in(&mut self, Login { user, password }: &Login) -> Result<(), Silence> {
+    pub async fn log_in(&mut self, Login { user, password }: &Login) -> Result<(), PollError> {
         if self.logged_in {
             return Ok(());
         }
@@ -103,29 +103,29 @@ impl Session {
             format!("PASSWORD {}", quoted(password)),
             format!("LOGIN {}", self.ups),
         ] {
-            within(self.command(&line)).await?;
+            with_timeout(self.command(&line)).await?;
         }
         self.logged_in = true;
         Ok(())
     }
 
     /// Fetches the current values of all the UPS's variables.
-    pub async fn variables(&mut self) -> Result<BTreeMap<String, String>, Silence> {
-        within(self.list()).await
+    pub async fn variables(&mut self) -> Result<BTreeMap<String, String>, PollError> {
+        with_timeout(self.list()).await
     }
 
-    async fn list(&mut self) -> Result<BTreeMap<String, String>, Silence> {
+    async fn list(&mut self) -> Result<BTreeMap<String, String>, PollError> {
         let ups = self.ups.clone();
         self.send(&format!("LIST VAR {ups}")).await?;
         let first = self.line().await?;
-        let words = words(&first)?;
+        let words = tokens(&first)?;
         if words.first().map(String::as_str) != Some("BEGIN") {
             return Err(refusal(&words, &first));
         }
         let mut variables = BTreeMap::new();
         loop {
             let line = self.line().await?;
-            let mut words = self::words(&line)?.into_iter();
+            let mut words = self::tokens(&line)?.into_iter();
             match (words.next().as_deref(), words.next(), words.next(), words.next()) {
                 (Some("VAR"), Some(of), Some(name), Some(value)) if of == ups => {
                     variables.insert(name, value);
@@ -134,96 +134,96 @@ impl Session {
                 _ => return Err(malformed(&line)),
             }
             if variables.len() > VARIABLES_MAX {
-                return Err(Silence::Malformed(format!("more than {VARIABLES_MAX} variables")));
+                return Err(PollError::Malformed(format!("more than {VARIABLES_MAX} variables")));
             }
         }
     }
 
     /// Sends a command whose expected response is `OK`.
-    async fn command(&mut self, line: &str) -> Result<(), Silence> {
+    async fn command(&mut self, line: &str) -> Result<(), PollError> {
         self.send(line).await?;
         let answer = self.line().await?;
-        let words = words(&answer)?;
+        let words = tokens(&answer)?;
         if words.first().map(String::as_str) == Some("OK") { Ok(()) } else { Err(refusal(&words, &answer)) }
     }
 
-    async fn send(&mut self, line: &str) -> Result<(), Silence> {
+    async fn send(&mut self, line: &str) -> Result<(), PollError> {
         let bytes = format!("{line}\n");
-        self.out.write_all(bytes.as_bytes()).await.map_err(|error| Silence::Unreachable(error.to_string()))
+        self.out.write_all(bytes.as_bytes()).await.map_err(|error| PollError::Unreachable(error.to_string()))
     }
 
-    async fn line(&mut self) -> Result<String, Silence> {
+    async fn line(&mut self) -> Result<String, PollError> {
         let mut bytes = Vec::new();
         let read = (&mut self.lines).take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes).await;
         match read {
             Ok(_) if bytes.pop() == Some(b'\n') => Ok(String::from_utf8_lossy(&bytes).into_owned()),
             Ok(read) if read as u64 == LINE_BYTES_MAX => {
-                Err(Silence::Malformed(format!("a line of more than {LINE_BYTES_MAX} bytes")))
+                Err(PollError::Malformed(format!("a line of more than {LINE_BYTES_MAX} bytes")))
             }
-            Ok(_) => Err(Silence::Unreachable("the connection was closed".into())),
-            Err(error) => Err(Silence::Unreachable(error.to_string())),
+            Ok(_) => Err(PollError::Unreachable("the connection was closed".into())),
+            Err(error) => Err(PollError::Unreachable(error.to_string())),
         }
     }
 }
 
-async fn within<T>(exchange: impl Future<Output = Result<T, Silence>>) -> Result<T, Silence> {
-    tokio::time::timeout(EXCHANGE_MAX, exchange)
+async fn with_timeout<T>(exchange: impl Future<Output = Result<T, PollError>>) -> Result<T, PollError> {
+    tokio::time::timeout(EXCHANGE_TIMEOUT, exchange)
         .await
-        .unwrap_or_else(|_| Err(Silence::Unreachable(format!("no answer within {EXCHANGE_MAX:?}"))))
+        .unwrap_or_else(|_| Err(PollError::Unreachable(format!("no answer within {EXCHANGE_TIMEOUT:?}"))))
 }
 
 /// Quotes and escapes one argument for `upsd`.
-fn quoted(word: &str) -> String {
-    format!("\"{}\"", word.replace('\\', "\\\\").replace('"', "\\\""))
+fn quoted(token: &str) -> String {
+    format!("\"{}\"", token.replace('\\', "\\\\").replace('"', "\\\""))
 }
 
 /// Splits a response line into tokens. Tokens are separated by whitespace and may be quoted; a backslash
 /// escapes the next character.
-fn words(line: &str) -> Result<Vec<String>, Silence> {
+fn tokens(line: &str) -> Result<Vec<String>, PollError> {
     let mut found = Vec::new();
-    let mut letters = line.chars().peekable();
-    while let Some(letter) = letters.peek() {
-        if letter.is_whitespace() {
-            letters.next();
+    let mut chars = line.chars().peekable();
+    while let Some(ch) = chars.peek() {
+        if ch.is_whitespace() {
+            chars.next();
             continue;
         }
-        let in_quotes = *letter == '"';
+        let in_quotes = *ch == '"';
         if in_quotes {
-            letters.next();
+            chars.next();
         }
-        let mut word = String::new();
+        let mut token = String::new();
         loop {
-            match letters.next() {
-                Some('\\') => word.push(letters.next().ok_or_else(|| malformed(line))?),
+            match chars.next() {
+                Some('\\') => token.push(chars.next().ok_or_else(|| malformed(line))?),
                 Some('"') if in_quotes => break,
-                Some(letter) if !in_quotes && letter.is_whitespace() => break,
-                Some(letter) => word.push(letter),
+                Some(ch) if !in_quotes && ch.is_whitespace() => break,
+                Some(ch) => token.push(ch),
                 None if in_quotes => return Err(malformed(line)),
                 None => break,
             }
         }
-        found.push(word);
+        found.push(token);
     }
     Ok(found)
 }
 
-fn refusal(words: &[String], line: &str) -> Silence {
-    match (words.first().map(String::as_str), words.get(1).map(String::as_str)) {
-        (Some("ERR"), Some("DATA-STALE")) => Silence::Stale,
-        (Some("ERR"), Some("DRIVER-NOT-CONNECTED")) => Silence::DriverGone,
-        (Some("ERR"), Some("UNKNOWN-UPS")) => Silence::Unknown,
+fn refusal(tokens: &[String], line: &str) -> PollError {
+    match (tokens.first().map(String::as_str), tokens.get(1).map(String::as_str)) {
+        (Some("ERR"), Some("DATA-STALE")) => PollError::Stale,
+        (Some("ERR"), Some("DRIVER-NOT-CONNECTED")) => PollError::DriverGone,
+        (Some("ERR"), Some("UNKNOWN-UPS")) => PollError::Unknown,
         (
             Some("ERR"),
             Some("ACCESS-DENIED" | "USERNAME-REQUIRED" | "PASSWORD-REQUIRED" | "INVALID-PASSWORD"),
-        ) => Silence::Denied,
+        ) => PollError::Denied,
         _ => malformed(line),
     }
 }
 
-fn malformed(line: &str) -> Silence {
+fn malformed(line: &str) -> PollError {
     // The response is untrusted and ends up in logs, so truncate it and strip control characters.
-    let shown: String = line.chars().filter(|letter| !letter.is_control()).take(80).collect();
-    Silence::Malformed(format!("{shown:?}"))
+    let excerpt: String = line.chars().filter(|ch| !ch.is_control()).take(80).collect();
+    PollError::Malformed(format!("{excerpt:?}"))
 }
 
 #[cfg(test)]
@@ -239,20 +239,20 @@ mod tests {
         assert_eq!(address("a@10.0.0.1:34"), Ok(expected("a", "10.0.0.1", 34)));
         assert_eq!(address("a@[::1]:34"), Ok(expected("a", "::1", 34)));
         assert_eq!(address("a@[::1]"), Ok(expected("a", "::1", PORT)));
-        for wrong in ["", "a", "@h", "a@", "a@h:x", "a@h:0", "a b@h", "a\n@h", "a@h:99999", "a@b@c"] {
-            assert!(address(wrong).is_err(), "{wrong:?}");
+        for invalid in ["", "a", "@h", "a@", "a@h:x", "a@h:0", "a b@h", "a\n@h", "a@h:99999", "a@b@c"] {
+            assert!(address(invalid).is_err(), "{invalid:?}");
         }
     }
 
     #[test]
     fn words_are_parted_as_upsd_quotes_them() {
-        let parted = |line: &str| words(line).expect("well-formed");
+        let parted = |line: &str| tokens(line).expect("well-formed");
         assert_eq!(parted(r#"VAR a ups.status "OL CHRG""#), ["VAR", "a", "ups.status", "OL CHRG"]);
         assert_eq!(parted(r#"VAR a x "say \"no\" \\""#), ["VAR", "a", "x", r#"say "no" \"#]);
         assert_eq!(parted(r#"VAR a x """#), ["VAR", "a", "x", ""]);
         assert!(parted("  ").is_empty());
-        assert!(words(r#"VAR a x "open"#).is_err());
-        assert!(words("VAR a x \\").is_err());
+        assert!(tokens(r#"VAR a x "open"#).is_err());
+        assert!(tokens("VAR a x \\").is_err());
         assert_eq!(parted(&quoted(r#"a "b\"#)), [r#"a "b\"#]);
     }
 
@@ -279,7 +279,7 @@ mod tests {
         UpsAddress { ups: "a".into(), host: "127.0.0.1".into(), port }
     }
 
-    async fn ask(answer: &'static [u8]) -> Result<BTreeMap<String, String>, Silence> {
+    async fn query(answer: &'static [u8]) -> Result<BTreeMap<String, String>, PollError> {
         let answers: &'static [&'static [u8]] = Box::leak(Box::new([answer]));
         Session::open(&server(answers).await).await?.variables().await
     }
@@ -288,23 +288,23 @@ mod tests {
     async fn answers_are_told_apart() {
         let good =
             b"BEGIN LIST VAR a\nVAR a ups.status \"OB LB\"\nVAR a battery.charge \"7\"\nEND LIST VAR a\n";
-        let variables = ask(good).await.expect("well-formed");
+        let variables = query(good).await.expect("well-formed");
         assert_eq!(variables["ups.status"], "OB LB");
-        assert_eq!(ask(b"ERR DATA-STALE\n").await, Err(Silence::Stale));
-        assert_eq!(ask(b"ERR DRIVER-NOT-CONNECTED\n").await, Err(Silence::DriverGone));
-        assert_eq!(ask(b"ERR UNKNOWN-UPS\n").await, Err(Silence::Unknown));
-        assert_eq!(ask(b"ERR ACCESS-DENIED\n").await, Err(Silence::Denied));
-        assert!(matches!(ask(b"HTTP/1.1 400 Bad Request\r\n").await, Err(Silence::Malformed(_))));
-        assert!(matches!(ask(b"BEGIN LIST VAR a\nVAR b x \"1\"\n").await, Err(Silence::Malformed(_))));
-        assert!(matches!(ask(b"BEGIN LIST VAR a\nVAR a x").await, Err(Silence::Unreachable(_))));
-        assert!(matches!(ask(b"").await, Err(Silence::Unreachable(_))));
+        assert_eq!(query(b"ERR DATA-STALE\n").await, Err(PollError::Stale));
+        assert_eq!(query(b"ERR DRIVER-NOT-CONNECTED\n").await, Err(PollError::DriverGone));
+        assert_eq!(query(b"ERR UNKNOWN-UPS\n").await, Err(PollError::Unknown));
+        assert_eq!(query(b"ERR ACCESS-DENIED\n").await, Err(PollError::Denied));
+        assert!(matches!(query(b"HTTP/1.1 400 Bad Request\r\n").await, Err(PollError::Malformed(_))));
+        assert!(matches!(query(b"BEGIN LIST VAR a\nVAR b x \"1\"\n").await, Err(PollError::Malformed(_))));
+        assert!(matches!(query(b"BEGIN LIST VAR a\nVAR a x").await, Err(PollError::Unreachable(_))));
+        assert!(matches!(query(b"").await, Err(PollError::Unreachable(_))));
         let long: &'static [u8] = Box::leak(vec![b'x'; 100_000].into_boxed_slice());
-        assert!(matches!(ask(long).await, Err(Silence::Malformed(_))));
+        assert!(matches!(query(long).await, Err(PollError::Malformed(_))));
         let mut many = b"BEGIN LIST VAR a\n".to_vec();
         for n in 0..=VARIABLES_MAX {
             many.extend(format!("VAR a v{n} \"1\"\n").bytes());
         }
-        assert!(matches!(ask(Box::leak(many.into_boxed_slice())).await, Err(Silence::Malformed(_))));
+        assert!(matches!(query(Box::leak(many.into_boxed_slice())).await, Err(PollError::Malformed(_))));
     }
 
     #[tokio::test]
@@ -318,7 +318,7 @@ mod tests {
         assert!(session.variables().await.expect("listed").is_empty());
         let refused = server(&[b"OK\n", b"OK\n", b"ERR ACCESS-DENIED\n"]).await;
         let mut refused = Session::open(&refused).await.expect("connected");
-        assert_eq!(refused.log_in(&login).await, Err(Silence::Denied));
+        assert_eq!(refused.log_in(&login).await, Err(PollError::Denied));
         assert!(!format!("{login:?}").contains("p\"w"), "a password is not shown");
     }
 }

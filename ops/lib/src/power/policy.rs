@@ -14,7 +14,7 @@
 //! - The decision to shut down is made once and never reversed.
 
 use super::{
-    reading::{Doubt, Heard, Reading, Silence, Supply, Weakness},
+    reading::{PollError, PollOutcome, PowerSource, Reading, ReadingWarning, Weakness},
     settings::PowerSection,
 };
 use std::{
@@ -25,7 +25,7 @@ use std::{
 
 /// How long a warning or weakness stays active after it was last seen, so that an intermittent one causes a
 /// single alarm.
-const DOUBT_STANDS_MS: u64 = 60_000;
+const WARNING_HOLD_MS: u64 = 60_000;
 /// The number of times that mains must return and fail again, within one period on battery, to count as
 /// flapping.
 const FLAPS: u32 = 3;
@@ -39,12 +39,12 @@ fn ms(time: Duration) -> u64 {
 
 /// A message in Russian for office staff, and in English for engineers.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Words {
+pub struct AlarmText {
     pub russian: String,
     pub english: String,
 }
 
-impl Words {
+impl AlarmText {
     fn new(russian: impl Into<String>, english: impl Into<String>) -> Self {
         Self { russian: russian.into(), english: english.into() }
     }
@@ -52,7 +52,7 @@ impl Words {
 
 /// The kinds of power alarm.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Kind {
+pub enum PowerAlarm {
     /// This host is running on battery.
     OnBattery,
     /// The node has decided to shut down.
@@ -65,7 +65,7 @@ pub enum Kind {
     UpsBatteryWeak,
 }
 
-impl Kind {
+impl PowerAlarm {
     pub fn name(self) -> &'static str {
         match self {
             Self::OnBattery => "ON_BATTERY",
@@ -81,10 +81,10 @@ impl Kind {
 /// A power alarm, which stays active until it is cleared.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Condition {
-    pub kind: Kind,
+    pub kind: PowerAlarm,
     /// The name of the UPS, if the alarm concerns a specific one.
     pub ups: Option<String>,
-    pub words: Words,
+    pub text: AlarmText,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +93,7 @@ pub enum Action {
     /// Clears an alarm. The condition's text announces that it has ended.
     Clear(Condition),
     /// Shuts the node down, irreversibly: it refuses new work, finishes work in progress, and exits.
-    Leave(Words),
+    Leave(AlarmText),
 }
 
 /// The current values of the power metrics.
@@ -125,20 +125,20 @@ enum Critical {
 #[derive(Debug, Default)]
 struct State {
     /// Time of the last reading.
-    heard_ms: Option<u64>,
+    last_reading_ms: Option<u64>,
     /// The reason why polling has failed since the last reading, if it has.
-    silence: Option<Silence>,
+    poll_error: Option<PollError>,
     /// The time since which polls have succeeded without interruption. It determines when the "unreachable"
     /// alarm clears.
-    heard_again_ms: Option<u64>,
+    reachable_since_ms: Option<u64>,
     lost: bool,
     last: Option<Reading>,
     /// The power source that the UPS last reported.
-    supply: Option<Supply>,
+    supply: Option<PowerSource>,
     battery: Option<Battery>,
     low: Option<(u64, Critical)>,
     off_since_ms: Option<u64>,
-    doubts: BTreeMap<Doubt, u64>,
+    warnings: BTreeMap<ReadingWarning, u64>,
     /// The reason why the UPS could not take over from mains, and when it was last seen.
     weak: Option<(Weakness, u64)>,
 }
@@ -151,18 +151,18 @@ struct Battery {
     flaps: u32,
 }
 
-pub struct PowerWatch {
+pub struct PowerPolicy {
     /// This node's id, for alarm texts.
     node: u64,
     rules: PowerSection,
     began_ms: u64,
     states: Vec<State>,
-    standing: BTreeMap<(Kind, Option<usize>), Words>,
+    active: BTreeMap<(PowerAlarm, Option<usize>), AlarmText>,
     on_battery_since: Option<u64>,
-    leaving: Option<Words>,
+    shutdown_reason: Option<AlarmText>,
 }
 
-impl PowerWatch {
+impl PowerPolicy {
     pub fn new(node: u64, rules: PowerSection, now_ms: u64) -> Self {
         let states = rules.ups.iter().map(|_| State::default()).collect();
         Self {
@@ -170,21 +170,21 @@ impl PowerWatch {
             rules,
             began_ms: now_ms,
             states,
-            standing: BTreeMap::new(),
+            active: BTreeMap::new(),
             on_battery_since: None,
-            leaving: None,
+            shutdown_reason: None,
         }
     }
 
-    /// Processes the outcome of polling the UPS at index `place`, and returns the resulting actions.
-    pub fn heard(&mut self, place: usize, heard: Heard, now_ms: u64) -> Vec<Action> {
+    /// Processes the outcome of polling the UPS at index `index`, and returns the resulting actions.
+    pub fn on_poll(&mut self, index: usize, on_poll: PollOutcome, now_ms: u64) -> Vec<Action> {
         let rules = &self.rules;
-        if let Some(state) = self.states.get_mut(place) {
-            match heard {
-                Heard::Reading(reading) => state.take(reading, rules, now_ms),
-                Heard::Silence(silence) => {
-                    state.silence = Some(silence);
-                    state.heard_again_ms = None;
+        if let Some(state) = self.states.get_mut(index) {
+            match on_poll {
+                PollOutcome::Reading(reading) => state.take(reading, rules, now_ms),
+                PollOutcome::PollError(poll_error) => {
+                    state.poll_error = Some(poll_error);
+                    state.reachable_since_ms = None;
                 }
             }
         }
@@ -207,21 +207,21 @@ impl PowerWatch {
         }
         let mut actions = Vec::new();
         let critical = |state: &State| state.critical(&self.rules, self.began_ms, now_ms).is_some();
-        if self.leaving.is_none() && self.lacks(critical, now_ms) {
-            let words = self.why_leaving(now_ms);
-            self.leaving = Some(words.clone());
-            actions.push(Action::Leave(words));
+        if self.shutdown_reason.is_none() && self.lacks(critical, now_ms) {
+            let text = self.describe_shutdown(now_ms);
+            self.shutdown_reason = Some(text.clone());
+            actions.push(Action::Leave(text));
         }
         // Put the alarms first, so that the reason is reported before the node shuts down.
-        let mut told = self.tell_changes();
-        told.append(&mut actions);
-        told
+        let mut alarm_actions = self.diff_alarms();
+        alarm_actions.append(&mut actions);
+        alarm_actions
     }
 
     /// Returns the reason why the node must not open its data yet, or `None` if it may start. `left_before`
     /// is true if the node shut down for lack of power and the host has not rebooted since; mains must then
     /// be confirmed first.
-    pub fn start_blocked(&self, left_before: bool, now_ms: u64) -> Option<Words> {
+    pub fn start_blocked(&self, left_before: bool, now_ms: u64) -> Option<AlarmText> {
         let rules = &self.rules;
         let good = |state: &State| {
             let last = state.last.as_ref();
@@ -230,39 +230,39 @@ impl PowerWatch {
             }
             if left_before {
                 let silent = state.silent(rules, self.began_ms, now_ms);
-                return state.supply == Some(Supply::Mains) && state.battery.is_none() && !silent;
+                return state.supply == Some(PowerSource::Mains) && state.battery.is_none() && !silent;
             }
-            !(state.supply == Some(Supply::Battery) && state.low.is_some())
+            !(state.supply == Some(PowerSource::Battery) && state.low.is_some())
         };
-        if self.worth(good) >= rules.needs {
+        if self.units_fed(good) >= rules.needs {
             return None;
         }
         let (mut russian, mut english) =
             ("ожидание питания от сети".to_owned(), "waiting for mains".to_owned());
         for (source, state) in rules.ups.iter().zip(&self.states).filter(|(_, state)| !good(state)) {
-            let said = state.said();
-            let _ = write!(russian, "; {}: {said}", source.name);
-            let _ = write!(english, "; {}: {said}", source.name);
+            let status_text = state.status_text();
+            let _ = write!(russian, "; {}: {status_text}", source.name);
+            let _ = write!(english, "; {}: {status_text}", source.name);
         }
-        Some(Words { russian, english })
+        Some(AlarmText { russian, english })
     }
 
     /// Returns true once every UPS has been polled at least once.
-    pub fn all_asked(&self) -> bool {
-        self.states.iter().all(|state| state.last.is_some() || state.silence.is_some())
+    pub fn all_polled(&self) -> bool {
+        self.states.iter().all(|state| state.last.is_some() || state.poll_error.is_some())
     }
 
     pub fn on_battery(&self) -> bool {
         self.on_battery_since.is_some()
     }
 
-    pub fn figures(&self, now_ms: u64) -> Figures {
+    pub fn metrics(&self, now_ms: u64) -> Figures {
         let last = || self.states.iter().filter_map(|state| state.last.as_ref());
         Figures {
             sources: self.states.len(),
             on_battery: self.on_battery(),
             on_battery_ms: self.on_battery_since.map_or(0, |since| now_ms.saturating_sub(since)),
-            failing: self.leaving.is_some(),
+            failing: self.shutdown_reason.is_some(),
             sources_on_battery: self.states.iter().filter(|state| state.battery.is_some()).count(),
             sources_lost: self.states.iter().filter(|state| state.lost).count(),
             charge_min: last().filter_map(|reading| reading.charge).min(),
@@ -271,7 +271,7 @@ impl PowerWatch {
     }
 
     /// Returns the total power units fed by the UPSs for which `holds` is true.
-    fn worth(&self, holds: impl Fn(&State) -> bool) -> u32 {
+    fn units_fed(&self, holds: impl Fn(&State) -> bool) -> u32 {
         let held = self.rules.ups.iter().zip(&self.states).filter(|(_, state)| holds(state));
         held.map(|(source, _)| source.supplies).fold(0, u32::saturating_add)
     }
@@ -280,22 +280,22 @@ impl PowerWatch {
     /// is merely off is not enough: the host is running, so it has power from elsewhere.
     fn lacks(&self, fails: impl Fn(&State) -> bool, now_ms: u64) -> bool {
         let gives = |state: &State| !fails(state) && !state.feeds_nothing(now_ms);
-        self.states.iter().any(&fails) && self.worth(gives) < self.rules.needs
+        self.states.iter().any(&fails) && self.units_fed(gives) < self.rules.needs
     }
 
-    fn why_leaving(&self, now_ms: u64) -> Words {
+    fn describe_shutdown(&self, now_ms: u64) -> AlarmText {
         let (mut russian, mut english) = (String::new(), String::new());
         for (source, state) in self.rules.ups.iter().zip(&self.states) {
             let Some(why) = state.critical(&self.rules, self.began_ms, now_ms) else { continue };
-            let (of_it, of_it_english) = self.words_of(why, state);
+            let (of_it, of_it_english) = self.critical_text(why, state);
             let parted = if russian.is_empty() { "" } else { "; " };
             let _ = write!(russian, "{parted}{}: {of_it}", source.name);
             let _ = write!(english, "{parted}{}: {of_it_english}", source.name);
         }
-        Words { russian, english }
+        AlarmText { russian, english }
     }
 
-    fn words_of(&self, why: Critical, state: &State) -> (String, String) {
+    fn critical_text(&self, why: Critical, state: &State) -> (String, String) {
         match why {
             Critical::Forced => {
                 ("объявлено принудительное отключение".into(), "forced shutdown is announced".into())
@@ -312,10 +312,10 @@ impl PowerWatch {
                 (format!("от батареи уже {seconds} с"), format!("on battery for {seconds} s"))
             }
             Critical::LostOnBattery => {
-                let said = state.said();
+                let status_text = state.status_text();
                 (
-                    format!("нет связи при работе от батареи ({said})"),
-                    format!("communication lost while on battery ({said})"),
+                    format!("нет связи при работе от батареи ({status_text})"),
+                    format!("communication lost while on battery ({status_text})"),
                 )
             }
         }
@@ -323,29 +323,29 @@ impl PowerWatch {
 
     /// Compares the alarms that should be active with those that are, and returns the actions that raise or
     /// clear them.
-    fn tell_changes(&mut self) -> Vec<Action> {
+    fn diff_alarms(&mut self) -> Vec<Action> {
         let now = self.conditions();
         let mut actions = Vec::new();
-        let over: Vec<_> = self.standing.keys().filter(|key| !now.contains_key(*key)).copied().collect();
+        let over: Vec<_> = self.active.keys().filter(|key| !now.contains_key(*key)).copied().collect();
         for key in over {
-            self.standing.remove(&key);
-            let (kind, place) = key;
-            actions.push(Action::Clear(self.condition(kind, place, self.words_of_end(kind, place))));
+            self.active.remove(&key);
+            let (kind, index) = key;
+            actions.push(Action::Clear(self.condition(kind, index, self.cleared_text(kind, index))));
         }
-        for (key, words) in now {
-            if let std::collections::btree_map::Entry::Vacant(free) = self.standing.entry(key) {
-                free.insert(words.clone());
-                actions.push(Action::Raise(self.condition(key.0, key.1, words)));
+        for (key, text) in now {
+            if let std::collections::btree_map::Entry::Vacant(free) = self.active.entry(key) {
+                free.insert(text.clone());
+                actions.push(Action::Raise(self.condition(key.0, key.1, text)));
             }
         }
         actions
     }
 
-    fn condition(&self, kind: Kind, place: Option<usize>, words: Words) -> Condition {
-        Condition { kind, ups: place.map(|place| self.rules.ups[place].name.clone()), words }
+    fn condition(&self, kind: PowerAlarm, index: Option<usize>, text: AlarmText) -> Condition {
+        Condition { kind, ups: index.map(|index| self.rules.ups[index].name.clone()), text }
     }
 
-    fn conditions(&self) -> BTreeMap<(Kind, Option<usize>), Words> {
+    fn conditions(&self) -> BTreeMap<(PowerAlarm, Option<usize>), AlarmText> {
         let mut found = BTreeMap::new();
         let node = self.node;
         if self.on_battery() {
@@ -356,59 +356,59 @@ impl PowerWatch {
                 (format!("{} мин", seconds / 60), format!("{} min", seconds / 60))
             };
             found.insert(
-                (Kind::OnBattery, None),
-                Words::new(
+                (PowerAlarm::OnBattery, None),
+                AlarmText::new(
                     format!("Сервер {node} работает от батареи: сети нет. Завершайте начатое; не позже чем через {left_ru} он остановится"),
                     format!("node {node} runs on battery: mains is lost; it stops after at most {left}"),
                 ),
             );
         }
-        if let Some(why) = &self.leaving {
+        if let Some(why) = &self.shutdown_reason {
             found.insert(
-                (Kind::PowerFailing, None),
-                Words::new(
+                (PowerAlarm::PowerFailing, None),
+                AlarmText::new(
                     format!("Сервер {node} останавливается: питание заканчивается ({})", why.russian),
                     format!("node {node} leaves: its power is failing ({})", why.english),
                 ),
             );
         }
         let several = self.states.len() > 1;
-        for (place, (source, state)) in self.rules.ups.iter().zip(&self.states).enumerate() {
+        for (index, (source, state)) in self.rules.ups.iter().zip(&self.states).enumerate() {
             let name = &source.name;
-            let mut stands = |kind, russian: String, english: String| {
-                found.insert((kind, Some(place)), Words { russian, english });
+            let mut activate = |kind, russian: String, english: String| {
+                found.insert((kind, Some(index)), AlarmText { russian, english });
             };
             if several && state.battery.is_some() {
-                stands(
-                    Kind::UpsOnBattery,
+                activate(
+                    PowerAlarm::UpsOnBattery,
                     format!("Сервер {node}: источник {name} работает от батареи"),
                     format!("node {node}: {name} runs on battery"),
                 );
             }
             if state.lost {
-                let said = state.said();
-                stands(
-                    Kind::UpsLost,
-                    format!("Сервер {node}: нет связи с источником питания {name} ({said})"),
-                    format!("node {node}: {name} is not heard ({said})"),
+                let status_text = state.status_text();
+                activate(
+                    PowerAlarm::UpsLost,
+                    format!("Сервер {node}: нет связи с источником питания {name} ({status_text})"),
+                    format!("node {node}: {name} is not heard ({status_text})"),
                 );
             }
-            if !state.doubts.is_empty() {
-                let join = |words: fn(Doubt) -> &'static str| {
-                    state.doubts.keys().map(|doubt| words(*doubt)).collect::<Vec<_>>().join("; ")
+            if !state.warnings.is_empty() {
+                let join = |text: fn(ReadingWarning) -> &'static str| {
+                    state.warnings.keys().map(|warning| text(*warning)).collect::<Vec<_>>().join("; ")
                 };
-                stands(
-                    Kind::UpsUnreliable,
+                activate(
+                    PowerAlarm::UpsUnreliable,
                     format!(
                         "Сервер {node}: источнику питания {name} нельзя верить: {}",
-                        join(Doubt::russian)
+                        join(ReadingWarning::russian)
                     ),
-                    format!("node {node}: {name} cannot be believed: {}", join(Doubt::english)),
+                    format!("node {node}: {name} cannot be believed: {}", join(ReadingWarning::english)),
                 );
             }
             if let Some((weakness, _)) = state.weak {
-                stands(
-                    Kind::UpsBatteryWeak,
+                activate(
+                    PowerAlarm::UpsBatteryWeak,
                     format!("Сервер {node}: {}", weakness.russian(name)),
                     format!("node {node}: {}", weakness.english(name)),
                 );
@@ -417,29 +417,29 @@ impl PowerWatch {
         found
     }
 
-    fn words_of_end(&self, kind: Kind, place: Option<usize>) -> Words {
+    fn cleared_text(&self, kind: PowerAlarm, index: Option<usize>) -> AlarmText {
         let node = self.node;
-        let name = place.map_or("", |place| self.rules.ups[place].name.as_str());
+        let name = index.map_or("", |index| self.rules.ups[index].name.as_str());
         match kind {
-            Kind::OnBattery => Words::new(
+            PowerAlarm::OnBattery => AlarmText::new(
                 format!("Сервер {node} снова питается от сети"),
                 format!("node {node} is on mains again"),
             ),
             // This alarm never clears, because the node shuts down.
-            Kind::PowerFailing => Words::new("", ""),
-            Kind::UpsOnBattery => Words::new(
+            PowerAlarm::PowerFailing => AlarmText::new("", ""),
+            PowerAlarm::UpsOnBattery => AlarmText::new(
                 format!("Сервер {node}: источник {name} снова питается от сети"),
                 format!("node {node}: {name} is on mains again"),
             ),
-            Kind::UpsLost => Words::new(
+            PowerAlarm::UpsLost => AlarmText::new(
                 format!("Сервер {node}: связь с источником питания {name} восстановлена"),
                 format!("node {node}: {name} is heard again"),
             ),
-            Kind::UpsUnreliable => Words::new(
+            PowerAlarm::UpsUnreliable => AlarmText::new(
                 format!("Сервер {node}: источник питания {name} снова сообщает правдоподобное"),
                 format!("node {node}: what {name} says is plausible again"),
             ),
-            Kind::UpsBatteryWeak => Words::new(
+            PowerAlarm::UpsBatteryWeak => AlarmText::new(
                 format!("Сервер {node}: источник {name} снова готов к отключению сети"),
                 format!("node {node}: {name} can stand in for mains again"),
             ),
@@ -449,18 +449,18 @@ impl PowerWatch {
 
 impl State {
     fn take(&mut self, reading: Reading, rules: &PowerSection, now_ms: u64) {
-        for doubt in &reading.doubts {
-            self.doubts.insert(*doubt, now_ms);
+        for warning in &reading.warnings {
+            self.warnings.insert(*warning, now_ms);
         }
-        if !reading.speaks {
-            self.silence = Some(Silence::Malformed("neither mains nor battery".into()));
-            self.heard_again_ms = None;
+        if !reading.has_status {
+            self.poll_error = Some(PollError::Malformed("neither mains nor battery".into()));
+            self.reachable_since_ms = None;
             self.last = Some(reading);
             return;
         }
-        self.heard_ms = Some(now_ms);
-        self.silence = None;
-        self.heard_again_ms.get_or_insert(now_ms);
+        self.last_reading_ms = Some(now_ms);
+        self.poll_error = None;
+        self.reachable_since_ms.get_or_insert(now_ms);
         let off = reading.weak == Some(Weakness::Off);
         self.off_since_ms = off.then(|| self.off_since_ms.unwrap_or(now_ms));
         if let Some(weakness) = reading.weak.filter(|_| !off || self.feeds_nothing(now_ms)) {
@@ -468,13 +468,13 @@ impl State {
         }
         self.supply = reading.supply.or(self.supply);
         match self.supply {
-            Some(Supply::Battery) => {
+            Some(PowerSource::Battery) => {
                 let battery =
                     self.battery.get_or_insert(Battery { since_ms: now_ms, back_ms: None, flaps: 0 });
                 if battery.back_ms.take().is_some() {
                     battery.flaps += 1;
                     if battery.flaps >= FLAPS {
-                        self.doubts.insert(Doubt::Flapping, now_ms);
+                        self.warnings.insert(ReadingWarning::Flapping, now_ms);
                     }
                 }
                 let why = if reading.low {
@@ -488,7 +488,7 @@ impl State {
                 };
                 self.low = why.map(|why| (self.low.map_or(now_ms, |(since, _)| since), why));
             }
-            Some(Supply::Mains) => {
+            Some(PowerSource::Mains) => {
                 if let Some(battery) = &mut self.battery {
                     battery.back_ms.get_or_insert(now_ms);
                 }
@@ -502,19 +502,19 @@ impl State {
     fn age(&mut self, rules: &PowerSection, began_ms: u64, now_ms: u64) {
         if self.silent(rules, began_ms, now_ms) {
             self.lost = true;
-        } else if self.heard_again_ms.is_some_and(|at| now_ms.saturating_sub(at) >= ms(rules.steady)) {
+        } else if self.reachable_since_ms.is_some_and(|at| now_ms.saturating_sub(at) >= ms(rules.steady)) {
             self.lost = false;
         }
-        let heard_ms = self.heard_ms.unwrap_or(0);
+        let last_reading_ms = self.last_reading_ms.unwrap_or(0);
         let back_for_good = |battery: &Battery| {
             // Only time covered by readings counts towards stable mains.
-            battery.back_ms.is_some_and(|back| heard_ms.saturating_sub(back) >= ms(rules.steady))
+            battery.back_ms.is_some_and(|back| last_reading_ms.saturating_sub(back) >= ms(rules.steady))
         };
         if self.battery.as_ref().is_some_and(back_for_good) {
             self.battery = None;
         }
-        self.doubts.retain(|_, seen| now_ms.saturating_sub(*seen) < DOUBT_STANDS_MS);
-        if self.weak.is_some_and(|(_, seen)| now_ms.saturating_sub(seen) >= DOUBT_STANDS_MS) {
+        self.warnings.retain(|_, seen| now_ms.saturating_sub(*seen) < WARNING_HOLD_MS);
+        if self.weak.is_some_and(|(_, seen)| now_ms.saturating_sub(seen) >= WARNING_HOLD_MS) {
             self.weak = None;
         }
     }
@@ -524,7 +524,7 @@ impl State {
     }
 
     fn silent(&self, rules: &PowerSection, began_ms: u64, now_ms: u64) -> bool {
-        now_ms.saturating_sub(self.heard_ms.unwrap_or(began_ms)) >= ms(rules.lost_after)
+        now_ms.saturating_sub(self.last_reading_ms.unwrap_or(began_ms)) >= ms(rules.lost_after)
     }
 
     fn critical(&self, rules: &PowerSection, began_ms: u64, now_ms: u64) -> Option<Critical> {
@@ -551,23 +551,23 @@ impl State {
     }
 
     /// Describes the UPS's last reading or poll error, for use in messages.
-    fn said(&self) -> String {
-        if let Some(silence) = &self.silence {
-            return silence.to_string();
+    fn status_text(&self) -> String {
+        if let Some(poll_error) = &self.poll_error {
+            return poll_error.to_string();
         }
         let Some(last) = &self.last else { return "not heard yet".into() };
-        let mut words: BTreeSet<&str> = BTreeSet::new();
-        words.insert(match last.supply {
-            Some(Supply::Mains) => "mains",
-            Some(Supply::Battery) => "on battery",
+        let mut text: BTreeSet<&str> = BTreeSet::new();
+        text.insert(match last.supply {
+            Some(PowerSource::Mains) => "mains",
+            Some(PowerSource::Battery) => "on battery",
             None => "neither mains nor battery",
         });
         if last.low {
-            words.insert("low");
+            text.insert("low");
         }
         if last.forced {
-            words.insert("forced shutdown");
+            text.insert("forced shutdown");
         }
-        words.into_iter().collect::<Vec<_>>().join(", ")
+        text.into_iter().collect::<Vec<_>>().join(", ")
     }
 }

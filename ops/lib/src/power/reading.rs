@@ -1,6 +1,6 @@
 //! The status of one UPS at one time, parsed from the variables of `upsd`.
 //!
-//! A UPS can report false data. Contradictory or impossible values are recorded as warnings ([`Doubt`]), and
+//! A UPS can report false data. Contradictory or impossible values are recorded as warnings ([`ReadingWarning`]), and
 //! the reading retains only what is safe to rely on.
 
 use std::{
@@ -15,7 +15,7 @@ const FULL_PERCENT: u8 = 95;
 
 /// Where the load's power comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Supply {
+pub enum PowerSource {
     Mains,
     Battery,
 }
@@ -59,12 +59,12 @@ impl Weakness {
     }
 }
 
-/// A warning about implausible data in a reading. [`Doubt::english`] describes each one and what is assumed
+/// A warning about implausible data in a reading. [`ReadingWarning::english`] describes each one and what is assumed
 /// instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Doubt {
-    BothLines,
-    NoLine,
+pub enum ReadingWarning {
+    BothSources,
+    NoSource,
     Charge,
     Runtime,
     LowWhenFull,
@@ -72,11 +72,11 @@ pub enum Doubt {
     Flapping,
 }
 
-impl Doubt {
+impl ReadingWarning {
     pub fn english(self) -> &'static str {
         match self {
-            Self::BothLines => "it says mains and battery at once; battery is believed",
-            Self::NoLine => "it says neither mains nor battery; what it said last is believed",
+            Self::BothSources => "it says mains and battery at once; battery is believed",
+            Self::NoSource => "it says neither mains nor battery; what it said last is believed",
             Self::Charge => "its charge is no percentage; it is left out of account",
             Self::Runtime => "its remaining time cannot be; it is left out of account",
             Self::LowWhenFull => "it says that a full battery is low; low is believed while on battery",
@@ -86,8 +86,8 @@ impl Doubt {
 
     pub fn russian(self) -> &'static str {
         match self {
-            Self::BothLines => "сообщает сразу и сеть, и батарею; принято: батарея",
-            Self::NoLine => "не сообщает ни сети, ни батареи; принято последнее известное",
+            Self::BothSources => "сообщает сразу и сеть, и батарею; принято: батарея",
+            Self::NoSource => "не сообщает ни сети, ни батареи; принято последнее известное",
             Self::Charge => "сообщает невозможный заряд; заряд не учитывается",
             Self::Runtime => "сообщает невозможное оставшееся время; время не учитывается",
             Self::LowWhenFull => {
@@ -103,16 +103,16 @@ impl Doubt {
 pub struct Reading {
     /// The current power source. `None` if the UPS did not report one, in which case the last known source
     /// applies.
-    pub supply: Option<Supply>,
+    pub supply: Option<PowerSource>,
     /// False until `upsd` has received a status from the driver. Such a reading carries no information.
-    pub speaks: bool,
+    pub has_status: bool,
     pub low: bool,
     /// True if a forced shutdown is announced: the UPS primary is about to cut power to the load.
     pub forced: bool,
     pub weak: Option<Weakness>,
     pub charge: Option<u8>,
     pub runtime_s: Option<u32>,
-    pub doubts: BTreeSet<Doubt>,
+    pub warnings: BTreeSet<ReadingWarning>,
 }
 
 impl Reading {
@@ -120,59 +120,59 @@ impl Reading {
     /// only reports (`ALARM`, `TRIM`, `BOOST`, `ECO`) or does not know (`CHRG`, `TEST`) are ignored.
     pub fn of(variables: &BTreeMap<String, String>) -> Self {
         let status = variables.get("ups.status").map_or("", String::as_str);
-        let says = |word: &str| status.split_ascii_whitespace().any(|one| one.eq_ignore_ascii_case(word));
-        let mut doubts = BTreeSet::new();
-        let supply = match (says("OL"), says("OB")) {
+        let has_flag = |word: &str| status.split_ascii_whitespace().any(|one| one.eq_ignore_ascii_case(word));
+        let mut warnings = BTreeSet::new();
+        let supply = match (has_flag("OL"), has_flag("OB")) {
             // During calibration the UPS runs on battery by choice, so mains is present.
-            _ if says("CAL") => Some(Supply::Mains),
+            _ if has_flag("CAL") => Some(PowerSource::Mains),
             (true, true) => {
-                doubts.insert(Doubt::BothLines);
-                Some(Supply::Battery)
+                warnings.insert(ReadingWarning::BothSources);
+                Some(PowerSource::Battery)
             }
-            (false, true) => Some(Supply::Battery),
-            (true, false) => Some(Supply::Mains),
-            (false, false) if says("BYPASS") => Some(Supply::Mains),
+            (false, true) => Some(PowerSource::Battery),
+            (true, false) => Some(PowerSource::Mains),
+            (false, false) if has_flag("BYPASS") => Some(PowerSource::Mains),
             (false, false) => {
-                if !says("OFF") {
-                    doubts.insert(Doubt::NoLine);
+                if !has_flag("OFF") {
+                    warnings.insert(ReadingWarning::NoSource);
                 }
                 None
             }
         };
-        let mut figure = |name: &str, max: f64, doubt| {
+        let mut number = |name: &str, max: f64, warning| {
             let text = variables.get(name)?;
             match text.trim().parse::<f64>() {
                 Ok(value) if (0.0..=max).contains(&value) => Some(value),
                 _ => {
-                    doubts.insert(doubt);
+                    warnings.insert(warning);
                     None
                 }
             }
         };
         // The values are in range, so the casts only drop the fractions.
-        let charge = figure("battery.charge", 100.0, Doubt::Charge).map(|percent| percent as u8);
-        let runtime_s = figure("battery.runtime", RUNTIME_MAX_S, Doubt::Runtime).map(|s| s as u32);
-        let low = says("LB");
+        let charge = number("battery.charge", 100.0, ReadingWarning::Charge).map(|percent| percent as u8);
+        let runtime_s = number("battery.runtime", RUNTIME_MAX_S, ReadingWarning::Runtime).map(|s| s as u32);
+        let low = has_flag("LB");
         if low && charge.is_some_and(|charge| charge >= FULL_PERCENT) {
-            doubts.insert(Doubt::LowWhenFull);
+            warnings.insert(ReadingWarning::LowWhenFull);
         }
         let weak = [
-            (says("OFF"), Weakness::Off),
-            (says("CAL"), Weakness::Calibration),
-            (says("BYPASS"), Weakness::Bypass),
-            (says("OVER"), Weakness::Overload),
-            (says("RB") || (low && supply == Some(Supply::Mains)), Weakness::Battery),
+            (has_flag("OFF"), Weakness::Off),
+            (has_flag("CAL"), Weakness::Calibration),
+            (has_flag("BYPASS"), Weakness::Bypass),
+            (has_flag("OVER"), Weakness::Overload),
+            (has_flag("RB") || (low && supply == Some(PowerSource::Mains)), Weakness::Battery),
         ];
         let weak = weak.into_iter().find_map(|(is, weakness)| is.then_some(weakness));
         // `upsd` reports WAIT until it has heard from the driver.
-        let speaks = status.split_ascii_whitespace().any(|word| word != "WAIT");
-        Self { supply, speaks, low, forced: says("FSD"), weak, charge, runtime_s, doubts }
+        let has_status = status.split_ascii_whitespace().any(|word| word != "WAIT");
+        Self { supply, has_status, low, forced: has_flag("FSD"), weak, charge, runtime_s, warnings }
     }
 }
 
 /// The reason why a poll produced no reading.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Silence {
+pub enum PollError {
     /// The connection to `upsd` failed or broke.
     Unreachable(String),
     /// `upsd` responds, but its driver has sent no data for too long.
@@ -187,7 +187,7 @@ pub enum Silence {
     Malformed(String),
 }
 
-impl fmt::Display for Silence {
+impl fmt::Display for PollError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Unreachable(detail) => write!(f, "upsd cannot be reached: {detail}"),
@@ -202,9 +202,9 @@ impl fmt::Display for Silence {
 
 /// The outcome of one poll: a reading, or the reason why there is none.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Heard {
+pub enum PollOutcome {
     Reading(Reading),
-    Silence(Silence),
+    PollError(PollError),
 }
 
 #[cfg(test)]
@@ -219,18 +219,18 @@ mod tests {
     fn plain_words_are_taken_as_they_are() {
         let plain =
             reading(&[("ups.status", "OL CHRG"), ("battery.charge", "87.5"), ("battery.runtime", "1800")]);
-        assert_eq!(plain.supply, Some(Supply::Mains));
+        assert_eq!(plain.supply, Some(PowerSource::Mains));
         assert_eq!((plain.charge, plain.runtime_s), (Some(87), Some(1_800)));
-        assert!(!plain.low && !plain.forced && plain.doubts.is_empty());
+        assert!(!plain.low && !plain.forced && plain.warnings.is_empty());
         let last = reading(&[("ups.status", "FSD OB LB")]);
-        assert_eq!(last.supply, Some(Supply::Battery));
-        assert!(last.low && last.forced && last.doubts.is_empty());
+        assert_eq!(last.supply, Some(PowerSource::Battery));
+        assert!(last.low && last.forced && last.warnings.is_empty());
     }
 
     /// The expected values follow `parse_status` and `is_ups_critical` in NUT's `clients/upsmon.c`.
     #[test]
     fn words_mean_what_upsmon_makes_of_them() {
-        use Supply::{Battery, Mains};
+        use PowerSource::{Battery, Mains};
         for (status, supply, weak) in [
             ("OB LB CAL", Some(Mains), Some(Weakness::Calibration)),
             ("CAL", Some(Mains), Some(Weakness::Calibration)),
@@ -244,27 +244,30 @@ mod tests {
             ("ALARM OL TRIM BOOST ECO TEST HB", Some(Mains), None),
         ] {
             let found = reading(&[("ups.status", status)]);
-            assert_eq!((found.supply, found.weak, found.speaks), (supply, weak, true), "{status}");
-            assert!(found.doubts.is_empty() && !found.forced, "{status}");
+            assert_eq!((found.supply, found.weak, found.has_status), (supply, weak, true), "{status}");
+            assert!(found.warnings.is_empty() && !found.forced, "{status}");
         }
         assert!(reading(&[("ups.status", "FSD OB LB CAL")]).forced);
-        assert!(!reading(&[("ups.status", "WAIT")]).speaks);
+        assert!(!reading(&[("ups.status", "WAIT")]).has_status);
     }
 
     #[test]
     fn nonsense_is_named_and_left_out() {
         let both = reading(&[("ups.status", "OL OB"), ("battery.charge", "-3"), ("battery.runtime", "NaN")]);
-        assert_eq!(both.supply, Some(Supply::Battery));
+        assert_eq!(both.supply, Some(PowerSource::Battery));
         assert_eq!((both.charge, both.runtime_s), (None, None));
-        assert_eq!(both.doubts, BTreeSet::from([Doubt::BothLines, Doubt::Charge, Doubt::Runtime]));
-        assert!(reading(&[]).supply.is_none() && !reading(&[]).speaks);
-        assert_eq!(reading(&[("ups.status", "WAIT")]).doubts, BTreeSet::from([Doubt::NoLine]));
+        assert_eq!(
+            both.warnings,
+            BTreeSet::from([ReadingWarning::BothSources, ReadingWarning::Charge, ReadingWarning::Runtime])
+        );
+        assert!(reading(&[]).supply.is_none() && !reading(&[]).has_status);
+        assert_eq!(reading(&[("ups.status", "WAIT")]).warnings, BTreeSet::from([ReadingWarning::NoSource]));
         // A flag must match as a whole word.
         assert_eq!(reading(&[("ups.status", "OLD BOB")]).supply, None);
         let full = reading(&[("ups.status", "OB LB"), ("battery.charge", "100")]);
-        assert!(full.low && full.doubts.contains(&Doubt::LowWhenFull));
+        assert!(full.low && full.warnings.contains(&ReadingWarning::LowWhenFull));
         let huge =
             reading(&[("ups.status", "OL"), ("battery.runtime", "4294967295"), ("battery.charge", "400")]);
-        assert_eq!(huge.doubts, BTreeSet::from([Doubt::Charge, Doubt::Runtime]));
+        assert_eq!(huge.warnings, BTreeSet::from([ReadingWarning::Charge, ReadingWarning::Runtime]));
     }
 }

@@ -1,7 +1,7 @@
 //! The section `[power]` of a node's settings.
 
 use super::nut::UpsAddress;
-use okno_settings::{Wrong, at_most, between, section};
+use okno_settings::{InvalidSetting, at_most, between, section};
 use std::{path::PathBuf, time::Duration};
 
 /// The maximum number of UPSs per host.
@@ -42,7 +42,7 @@ section! {
         /// monitored.
         ups: Vec<UpsSection> = Vec::new();
     }
-    check = together;
+    check = validate_power;
 }
 
 section! {
@@ -58,39 +58,39 @@ section! {
         /// File that contains only the user's password, on one line. Must be set together with `user`.
         password_file: Option<PathBuf> = None;
     }
-    check = one_supply;
+    check = validate_ups;
 }
 
-fn one_supply(ups: &UpsSection) -> Result<(), Wrong> {
-    ups.name.parse::<UpsAddress>().map_err(|detail| Wrong::new("name", detail))?;
+fn validate_ups(ups: &UpsSection) -> Result<(), InvalidSetting> {
+    ups.name.parse::<UpsAddress>().map_err(|detail| InvalidSetting::new("name", detail))?;
     if ups.user.is_empty() != ups.password_file.is_none() {
-        return Err(Wrong::new("user", "expected user and password_file together"));
+        return Err(InvalidSetting::new("user", "expected user and password_file together"));
     }
     Ok(())
 }
 
-fn together(power: &PowerSection) -> Result<(), Wrong> {
+fn validate_power(power: &PowerSection) -> Result<(), InvalidSetting> {
     if power.lost_after < power.poll_every * 2 {
-        return Err(Wrong::new("lost_after", "expected at least two power.poll_every"));
+        return Err(InvalidSetting::new("lost_after", "expected at least two power.poll_every"));
     }
     if power.battery_max.is_zero() {
-        return Err(Wrong::new("battery_max", "expected more than 0s"));
+        return Err(InvalidSetting::new("battery_max", "expected more than 0s"));
     }
     if power.shutdown_command.first().is_some_and(|program| !program.starts_with('/')) {
-        return Err(Wrong::new("shutdown_command", "expected a program by its full path"));
+        return Err(InvalidSetting::new("shutdown_command", "expected a program by its full path"));
     }
     if power.ups.len() > SUPPLIES_MAX {
-        return Err(Wrong::new("ups", format!("expected at most {SUPPLIES_MAX} supplies")));
+        return Err(InvalidSetting::new("ups", format!("expected at most {SUPPLIES_MAX} supplies")));
     }
-    for (place, ups) in power.ups.iter().enumerate() {
-        if power.ups[..place].iter().any(|before| before.name == ups.name) {
-            return Err(Wrong::new("ups", format!("{} stands twice", ups.name)));
+    for (index, ups) in power.ups.iter().enumerate() {
+        if power.ups[..index].iter().any(|before| before.name == ups.name) {
+            return Err(InvalidSetting::new("ups", format!("{} stands twice", ups.name)));
         }
     }
-    let worth: u32 = power.ups.iter().map(|ups| ups.supplies).sum();
-    if worth > 0 && !(1..=worth).contains(&power.needs) {
-        let detail = format!("expected 1 to {worth}, what the supplies give together");
-        return Err(Wrong::new("needs", detail));
+    let total_units: u32 = power.ups.iter().map(|ups| ups.supplies).sum();
+    if total_units > 0 && !(1..=total_units).contains(&power.needs) {
+        let detail = format!("expected 1 to {total_units}, what the supplies give together");
+        return Err(InvalidSetting::new("needs", detail));
     }
     Ok(())
 }

@@ -153,7 +153,7 @@ impl Node {
                 tokio::spawn(async move {
                     if let Ok(tls) = acceptor.accept(tcp).await {
                         // The receiver is gone once the test has ended.
-                        let _ = sender.send(Ok::<_, io::Error>(Wire::new(tls, state))).await;
+                        let _ = sender.send(Ok::<_, io::Error>(CuttableStream::new(tls, state))).await;
                     }
                 });
             }
@@ -214,16 +214,16 @@ pub fn status(code: Code, reason: &str) -> Status {
 
 /// Builds an UNAVAILABLE status with a retry-after hint.
 pub fn later(reason: &str, pause: Duration) -> Status {
-    patient(Code::Unavailable, reason, pause)
+    with_retry_after(Code::Unavailable, reason, pause)
 }
 
 /// Builds an ABORTED (outcome unknown) status with a retry-after hint.
 #[allow(dead_code, reason = "not every binary that has this module asks so")]
 pub fn again(reason: &str, pause: Duration) -> Status {
-    patient(Code::Aborted, reason, pause)
+    with_retry_after(Code::Aborted, reason, pause)
 }
 
-fn patient(code: Code, reason: &str, pause: Duration) -> Status {
+fn with_retry_after(code: Code, reason: &str, pause: Duration) -> Status {
     let mut details = ErrorDetails::new();
     details.set_error_info(reason, metadata::ERROR_DOMAIN, [("node".to_owned(), "1".to_owned())]);
     details.set_retry_info(Some(pause));
@@ -475,13 +475,13 @@ impl ClusterService for Fake {
 }
 
 /// A TLS connection that is reset when the node cuts its connections.
-struct Wire {
+struct CuttableStream {
     tls: TlsStream<TcpStream>,
     cut: Pin<Box<dyn Future<Output = ()> + Send>>,
     is_cut: bool,
 }
 
-impl Wire {
+impl CuttableStream {
     fn new(tls: TlsStream<TcpStream>, state: Arc<State>) -> Self {
         let mut cut = Box::pin(async move { state.cut.notified().await });
         // Registered from the beginning: `notify_waiters` reaches only those who already wait.
@@ -497,12 +497,12 @@ impl Wire {
     }
 }
 
-impl tonic::transport::server::Connected for Wire {
+impl tonic::transport::server::Connected for CuttableStream {
     type ConnectInfo = ();
     fn connect_info(&self) {}
 }
 
-impl AsyncRead for Wire {
+impl AsyncRead for CuttableStream {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -513,7 +513,7 @@ impl AsyncRead for Wire {
     }
 }
 
-impl AsyncWrite for Wire {
+impl AsyncWrite for CuttableStream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buf: &[u8]) -> Poll<io::Result<usize>> {
         self.check(cx)?;
         Pin::new(&mut self.tls).poll_write(cx, buf)

@@ -1,11 +1,11 @@
 //! Tests an office server's identity file: joining, counting starts, and the recovery code.
 
-use okno_sealed::{Keys, MACHINE_NAME, Machine, STORE_NAME, SealedEngine, SealedError, Secret};
+use okno_sealed::{IDENTITY_NAME, Keys, STORE_NAME, SealedEngine, SealedError, Secret, ServerIdentity};
 use std::{fs, os::unix::fs::PermissionsExt, path::Path};
 
-fn joined(directory: &Path, secret: &Secret) -> (Machine, String) {
-    let mut machine = Machine::create(directory, "tikhaya").expect("the directory is new");
-    let code = machine.joined(3, secret).expect("it can be written").written().to_string();
+fn joined(directory: &Path, secret: &Secret) -> (ServerIdentity, String) {
+    let mut machine = ServerIdentity::create(directory, "tikhaya").expect("the directory is new");
+    let code = machine.joined(3, secret).expect("it can be written").formatted().to_string();
     (machine, code)
 }
 
@@ -13,12 +13,12 @@ fn joined(directory: &Path, secret: &Secret) -> (Machine, String) {
 fn a_join_that_was_cut_short_goes_on_as_the_same_machine_and_a_finished_one_is_never_replaced() {
     let top = tempfile::tempdir().unwrap();
     let directory = top.path().join("data");
-    assert!(matches!(Machine::load(&directory), Err(SealedError::NotJoined(_))));
-    let first = Machine::create(&directory, "tikhaya").unwrap();
+    assert!(matches!(ServerIdentity::load(&directory), Err(SealedError::NotJoined(_))));
+    let first = ServerIdentity::create(&directory, "tikhaya").unwrap();
     let pass = (first.id(), first.starts(), first.start());
-    assert!(matches!(Machine::create(&directory, "tikhaya"), Err(SealedError::InUse(_))));
+    assert!(matches!(ServerIdentity::create(&directory, "tikhaya"), Err(SealedError::InUse(_))));
     drop(first);
-    assert!(matches!(Machine::load(&directory), Err(SealedError::NotJoined(_))));
+    assert!(matches!(ServerIdentity::load(&directory), Err(SealedError::NotJoined(_))));
 
     let secret = Secret::random().unwrap();
     let (machine, code) = joined(&directory, &secret);
@@ -26,16 +26,19 @@ fn a_join_that_was_cut_short_goes_on_as_the_same_machine_and_a_finished_one_is_n
     let shown = format!("{machine:?} {secret:?} {:?}", Keys::of(&machine, &secret));
     assert_eq!(shown, "machine of tikhaya, generation 3, start 1 Secret(..) Keys(..)");
     drop(machine);
-    assert!(matches!(Machine::create(&directory, "other"), Err(SealedError::Joined { generation: 3, .. })));
+    assert!(matches!(
+        ServerIdentity::create(&directory, "other"),
+        Err(SealedError::Joined { generation: 3, .. })
+    ));
 
-    let path = directory.join(MACHINE_NAME);
+    let path = directory.join(IDENTITY_NAME);
     let text = fs::read_to_string(&path).unwrap();
     assert!(!text.contains(&hex::encode(secret.bytes())) && !text.contains(&code));
     let mode = |path: &Path| fs::metadata(path).unwrap().permissions().mode() & 0o777;
     assert_eq!((mode(&directory), mode(&path)), (0o700, 0o600));
     fs::write(&path, text.replace("starts = 1", "starts = 9")).unwrap();
-    assert!(matches!(Machine::load(&directory), Err(SealedError::Damaged { .. })));
-    assert!(matches!(Machine::create(&directory, "tikhaya"), Err(SealedError::Damaged { .. })));
+    assert!(matches!(ServerIdentity::load(&directory), Err(SealedError::Damaged { .. })));
+    assert!(matches!(ServerIdentity::create(&directory, "tikhaya"), Err(SealedError::Damaged { .. })));
 }
 
 #[test]
@@ -43,12 +46,12 @@ fn starts_count_on_only_from_one_that_was_confirmed_and_never_beside_a_running_p
     let directory = tempfile::tempdir().unwrap();
     drop(joined(directory.path(), &Secret::random().unwrap()));
     let start = |confirmed: bool| {
-        let mut machine = Machine::load(directory.path()).unwrap();
+        let mut machine = ServerIdentity::load(directory.path()).unwrap();
         machine.begin_start().unwrap();
         if confirmed {
             machine.confirm_start().unwrap();
         }
-        let mut second = Machine::load(directory.path()).unwrap();
+        let mut second = ServerIdentity::load(directory.path()).unwrap();
         assert!(matches!(second.begin_start(), Err(SealedError::InUse(_))));
         (machine.starts(), machine.start())
     };
@@ -65,13 +68,13 @@ fn the_recovery_code_is_taken_as_people_type_it_and_a_slip_is_told_from_a_wrong_
     let secret = Secret::random().unwrap();
     let (mut machine, first) = joined(here.path(), &secret);
     let swapped = |code: &str, from: &str, to: &str| -> String {
-        let other = |sign| from.chars().zip(to.chars()).find(|(from, _)| *from == sign);
-        code.chars().map(|sign| other(sign).map_or(sign, |(_, to)| to)).collect()
+        let other = |ch| from.chars().zip(to.chars()).find(|(from, _)| *from == ch);
+        code.chars().map(|ch| other(ch).map_or(ch, |(_, to)| to)).collect()
     };
     let mut code = first.clone();
     // Generate enough codes to cover every character.
     for _ in 0..20 {
-        code = machine.renew_code(&secret).unwrap().written().to_string();
+        code = machine.renew_code(&secret).unwrap().formatted().to_string();
         assert_eq!(code.split('-').map(str::len).collect::<Vec<_>>(), [5; 6]);
         for typed in [
             format!("  {}\r\n", code.to_lowercase().replace('-', " ")),
@@ -90,7 +93,7 @@ fn the_recovery_code_is_taken_as_people_type_it_and_a_slip_is_told_from_a_wrong_
     for wrong in [first, joined(there.path(), &secret).1] {
         assert!(matches!(machine.open_with(&wrong), Err(SealedError::CodeWrong)));
     }
-    assert_eq!(Machine::load(here.path()).unwrap().open_with(&code).unwrap().bytes(), secret.bytes());
+    assert_eq!(ServerIdentity::load(here.path()).unwrap().open_with(&code).unwrap().bytes(), secret.bytes());
 }
 
 #[test]
@@ -104,7 +107,8 @@ fn the_keys_need_both_the_secret_and_the_disk() {
         assert!(matches!(SealedEngine::open(&path, wrong.store()), Err(SealedError::WrongKey)));
         assert_ne!(wrong.files().id(), keys.files().id());
     }
-    let again = Keys::of(&Machine::load(here.path()).unwrap(), &Secret::from_bytes(secret.bytes()).unwrap());
+    let again =
+        Keys::of(&ServerIdentity::load(here.path()).unwrap(), &Secret::from_bytes(secret.bytes()).unwrap());
     assert!(SealedEngine::open(&path, again.store()).is_ok());
     assert_eq!(again.files().id(), keys.files().id());
     assert!(matches!(Secret::from_bytes(&[0; 31]), Err(SealedError::SecretLength(31))));

@@ -18,19 +18,19 @@ struct Disk {
     live: Vec<u8>,
     synced: Vec<u8>,
     since: Vec<Change>,
-    dice: u64,
+    rng: u64,
     /// The images that power cuts during each sync would have left, or `None` if they are not being recorded.
     cuts: Option<Vec<Vec<u8>>>,
 }
 
 impl Disk {
     /// Builds a crash image in which, on average, `kept` of every 16 unsynced changes reached the disk.
-    fn left(&mut self, kept: u64) -> Vec<u8> {
+    fn crash_image(&mut self, kept: u64) -> Vec<u8> {
         let mut image = self.synced.clone();
         for change in &self.since {
-            self.dice = self.dice.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
+            self.rng = self.rng.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
             match change {
-                _ if self.dice >> 60 >= kept => {}
+                _ if self.rng >> 60 >= kept => {}
                 Change::Length(length) => image.resize(*length, 0),
                 Change::Sector(at, bytes) => {
                     if let Some(sector) = image.get_mut(*at..at + bytes.len()) {
@@ -44,7 +44,7 @@ impl Disk {
 
     fn cut(&mut self) {
         if self.cuts.is_some() {
-            let images = [0, 8, 15, 16].map(|kept| self.left(kept));
+            let images = [0, 8, 15, 16].map(|kept| self.crash_image(kept));
             self.cuts.get_or_insert_default().extend(images);
         }
     }
@@ -60,7 +60,7 @@ impl Medium {
 
     pub fn watch(&self, seed: u64) {
         let mut disk = self.0.lock();
-        (disk.dice, disk.cuts) = (seed, Some(Vec::new()));
+        (disk.rng, disk.cuts) = (seed, Some(Vec::new()));
     }
 
     /// Returns the crash images from the syncs since the last call, and those of a power cut now.

@@ -183,9 +183,9 @@ fn a_damaged_or_shortened_file_is_never_taken_for_another_store() {
     }
     let mut refused = 0;
     for at in (4_096 + 1_000..whole.len()).step_by(4_096) {
-        let mut rotten = whole.clone();
-        rotten[at] ^= 1;
-        match SealedEngine::open_on(Medium::holding(rotten), &key()) {
+        let mut corrupted = whole.clone();
+        corrupted[at] ^= 1;
+        match SealedEngine::open_on(Medium::holding(corrupted), &key()) {
             // The flipped bit was in an unused page.
             Ok(engine) => assert!(all(&engine) == held, "a bit at {at}"),
             Err(SealedError::Damaged { .. }) => refused += 1,

@@ -30,13 +30,13 @@ impl Key {
     }
 
     pub fn read(path: &Path) -> Result<Self, FileError> {
-        let wrong = |why: &dyn fmt::Display| FileError::Key(format!("the key {}: {why}", path.display()));
+        let invalid = |why: &dyn fmt::Display| FileError::Key(format!("the key {}: {why}", path.display()));
         let (mut text, mut bytes) = (Vec::new(), [0; 32]);
         File::open(path)
             .and_then(|file| file.take(1024).read_to_end(&mut text))
-            .map_err(|why| wrong(&why))?;
+            .map_err(|why| invalid(&why))?;
         hex::decode_to_slice(text.trim_ascii(), &mut bytes)
-            .map_err(|_| wrong(&"expected 64 hexadecimal digits"))?;
+            .map_err(|_| invalid(&"expected 64 hexadecimal digits"))?;
         Ok(Self(bytes))
     }
 
@@ -66,13 +66,13 @@ impl Key {
 
 fn make(path: &Path) -> io::Result<()> {
     let path = std::path::absolute(path)?;
-    let draft = path.with_extension(hex::encode(seal::random::<8>()?));
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&draft)?;
+    let temp = path.with_extension(hex::encode(seal::random::<8>()?));
+    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&temp)?;
     let named = writeln!(file, "{}", hex::encode(seal::random::<32>()?))
         .and_then(|()| file.sync_all())
         // Unlike a rename, a hard link never replaces an existing key.
-        .and_then(|()| fs::hard_link(&draft, &path));
-    fs::remove_file(&draft)?;
+        .and_then(|()| fs::hard_link(&temp, &path));
+    fs::remove_file(&temp)?;
     match named {
         Err(error) if error.kind() != io::ErrorKind::AlreadyExists => Err(error),
         _ => File::open(path.parent().unwrap_or(Path::new("/")))?.sync_all(),

@@ -17,9 +17,9 @@ mod reader;
 mod seal;
 
 pub use key::{KEY_NAME, Key};
-pub use partial::{Partial, Whole};
+pub use partial::{CompleteFile, Partial};
 pub use reader::Reader;
-pub use seal::PIECE_BYTES;
+pub use seal::CHUNK_BYTES;
 
 use sha2::{Digest, Sha256};
 use std::{
@@ -84,8 +84,8 @@ impl Files {
     pub fn open(data_dir: &Path, key: Key) -> Result<Self, FileError> {
         let files = Self { folder: data_dir.join(FOLDER), key };
         make_folder(&files.folder)?;
-        let (mark, ours) = (files.folder.join(KEY_ID), files.key.id());
-        if fs::read(&mark).is_ok_and(|found| found == ours.as_bytes()) {
+        let (key_id_path, ours) = (files.folder.join(KEY_ID), files.key.id());
+        if fs::read(&key_id_path).is_ok_and(|found| found == ours.as_bytes()) {
             return Ok(files);
         }
         // The key id file may be missing or corrupt, or the store empty. Try the key on the files themselves.
@@ -94,7 +94,7 @@ impl Files {
             let folder = files.folder.display();
             return Err(FileError::Key(format!("the files in {folder} were sealed with another key")));
         }
-        let mut file = File::create(mark)?;
+        let mut file = File::create(key_id_path)?;
         file.write_all(ours.as_bytes())?;
         file.sync_all()?;
         Ok(files)
@@ -134,7 +134,7 @@ impl Files {
 
     /// Opens a file for reading its plaintext. Each chunk is authenticated as it is read.
     pub fn read(&self, id: &Id) -> Result<Reader, FileError> {
-        Reader::of_whole(File::open(self.path(id)).map_err(missing)?, &self.key, id)
+        Reader::open_complete(File::open(self.path(id)).map_err(missing)?, &self.key, id)
     }
 
     /// Reads the whole file and checks its hash against its id. Returns its size in bytes.
@@ -149,17 +149,17 @@ impl Files {
     pub fn put(&self, expected: Option<&Id>, mut plain: impl Read) -> Result<(Id, u64), FileError> {
         let name = seal::random::<32>()?;
         let mut write = || {
-            let (mut partial, mut piece) = (self.partial(&name)?, Vec::with_capacity(PIECE_BYTES));
-            while plain.by_ref().take(PIECE_BYTES as u64).read_to_end(&mut piece)? > 0 {
+            let (mut partial, mut piece) = (self.partial(&name)?, Vec::with_capacity(CHUNK_BYTES));
+            while plain.by_ref().take(CHUNK_BYTES as u64).read_to_end(&mut piece)? > 0 {
                 partial.append(&piece)?;
                 piece.clear();
             }
-            let whole = partial.finish()?;
-            let (found, size) = (*whole.id(), whole.size());
+            let complete = partial.finish()?;
+            let (found, size) = (*complete.id(), complete.size());
             if expected.is_some_and(|expected| *expected != found) {
                 return Err(FileError::Mismatch { found });
             }
-            self.keep(whole).map(|()| (found, size))
+            self.store(complete).map(|()| (found, size))
         };
         write().inspect_err(|_| drop(self.forget_partial(&name)))
     }
@@ -186,29 +186,29 @@ impl Files {
         let (mut count, mut bytes) = (0, 0);
         for name in names(&self.folder.join(PARTIAL))? {
             // The partial file may have been completed meanwhile.
-            let Ok(facts) = fs::metadata(self.partial_path(&name)) else { continue };
-            if facts.modified()? < before {
+            let Ok(metadata) = fs::metadata(self.partial_path(&name)) else { continue };
+            if metadata.modified()? < before {
                 self.forget_partial(&name)?;
             } else {
-                (count, bytes) = (count + 1, bytes + facts.len());
+                (count, bytes) = (count + 1, bytes + metadata.len());
             }
         }
         Ok((count, bytes))
     }
 
     /// Durably moves a complete file to its final name, replacing any existing replica.
-    pub fn keep(&self, whole: Whole) -> Result<(), FileError> {
-        let to = self.path(whole.id());
+    pub fn store(&self, complete: CompleteFile) -> Result<(), FileError> {
+        let to = self.path(complete.id());
         let folder = to.parent().unwrap_or(&self.folder);
-        let from = whole.close()?;
+        let from = complete.close()?;
         make_folder(folder)?;
         fs::rename(from, &to)?;
-        self.sync_name(folder)
+        self.sync_folders(folder)
     }
 
     /// Syncs an existing file's directory entry, in case the process that stored it ended before doing so.
-    pub fn settle(&self, id: &Id) -> Result<(), FileError> {
-        self.sync_name(self.path(id).parent().unwrap_or(&self.folder))
+    pub fn sync_entry(&self, id: &Id) -> Result<(), FileError> {
+        self.sync_folders(self.path(id).parent().unwrap_or(&self.folder))
     }
 
     /// Removes a file. Returns true if it existed.
@@ -222,7 +222,7 @@ impl Files {
     }
 
     /// Syncs `folder` and its parent, since another thread may have created `folder` without syncing yet.
-    fn sync_name(&self, folder: &Path) -> Result<(), FileError> {
+    fn sync_folders(&self, folder: &Path) -> Result<(), FileError> {
         File::open(folder)?.sync_all()?;
         Ok(File::open(&self.folder)?.sync_all()?)
     }
@@ -233,7 +233,7 @@ impl Files {
 }
 
 /// Like [`Files::has`], but needs no key.
-pub fn lies_in(data_dir: &Path, id: &Id) -> bool {
+pub fn exists_in(data_dir: &Path, id: &Id) -> bool {
     path(&data_dir.join(FOLDER), id).is_file()
 }
 

@@ -4,7 +4,7 @@
 
 use super::{
     FileError, Id, Key, Reader,
-    seal::{AROUND, HEAD, PIECE, PIECE_BYTES, Sealed, length_for},
+    seal::{CHUNK, CHUNK_BYTES, CHUNK_OVERHEAD, HEADER, Sealed, length_for},
 };
 use crate::mutants::{self, Mutant};
 use sha2::{Digest, Sha256};
@@ -28,17 +28,18 @@ impl Partial {
             other => other?,
         };
         let length = sealed.file.metadata()?.len();
-        let (full, rest) = ((length - HEAD) / (PIECE + AROUND), (length - HEAD) % (PIECE + AROUND));
-        let (mut size, mut tail) = (full * PIECE + rest.saturating_sub(AROUND), Vec::new());
+        let (full, rest) =
+            ((length - HEADER) / (CHUNK + CHUNK_OVERHEAD), (length - HEADER) % (CHUNK + CHUNK_OVERHEAD));
+        let (mut size, mut tail) = (full * CHUNK + rest.saturating_sub(CHUNK_OVERHEAD), Vec::new());
         while size > 0 {
-            let last = (size - 1) / PIECE;
-            match sealed.read_piece(last, size, &mut tail) {
+            let last = (size - 1) / CHUNK;
+            match sealed.read_chunk(last, size, &mut tail) {
                 Ok(()) => break,
-                Err(FileError::Damaged(_)) => size = last * PIECE,
+                Err(FileError::Damaged(_)) => size = last * CHUNK,
                 Err(error) => return Err(error),
             }
         }
-        tail.truncate((size % PIECE) as usize);
+        tail.truncate((size % CHUNK) as usize);
         if length != length_for(size) {
             sealed.file.set_len(length_for(size))?;
         }
@@ -52,11 +53,11 @@ impl Partial {
 
     pub fn append(&mut self, mut plain: &[u8]) -> Result<(), FileError> {
         while !plain.is_empty() {
-            let (now, later) = plain.split_at(plain.len().min(PIECE_BYTES - self.tail.len()));
+            let (now, later) = plain.split_at(plain.len().min(CHUNK_BYTES - self.tail.len()));
             self.tail.extend_from_slice(now);
-            self.sealed.write_piece(self.size / PIECE, &self.tail)?;
+            self.sealed.write_chunk(self.size / CHUNK, &self.tail)?;
             self.size += now.len() as u64;
-            if self.tail.len() == PIECE_BYTES {
+            if self.tail.len() == CHUNK_BYTES {
                 self.tail.clear();
             }
             plain = later;
@@ -66,27 +67,27 @@ impl Partial {
 
     /// Reads the file back and computes its id. If a chunk is corrupt, it and all later ones are dropped and
     /// an error is returned.
-    pub fn finish(mut self) -> Result<Whole, FileError> {
+    pub fn finish(mut self) -> Result<CompleteFile, FileError> {
         let mut hash = Sha256::new();
-        for number in 0..self.size.div_ceil(PIECE) {
-            if let Err(error) = self.sealed.read_piece(number, self.size, &mut self.tail) {
-                self.sealed.file.set_len(length_for(number * PIECE))?;
+        for number in 0..self.size.div_ceil(CHUNK) {
+            if let Err(error) = self.sealed.read_chunk(number, self.size, &mut self.tail) {
+                self.sealed.file.set_len(length_for(number * CHUNK))?;
                 return Err(error);
             }
             hash.update(&self.tail);
         }
-        Ok(Whole { id: hash.finalize().into(), partial: self })
+        Ok(CompleteFile { id: hash.finalize().into(), partial: self })
     }
 }
 
 /// A complete file that is ready for [`Files::keep`](super::Files::keep). If it is dropped instead, it
 /// remains a partial file.
-pub struct Whole {
+pub struct CompleteFile {
     id: Id,
     partial: Partial,
 }
 
-impl Whole {
+impl CompleteFile {
     pub fn id(&self) -> &Id {
         &self.id
     }
@@ -101,7 +102,7 @@ impl Whole {
 
     /// Writes the trailer, syncs the file and returns its path.
     pub(super) fn close(self) -> Result<PathBuf, FileError> {
-        self.partial.sealed.write_end(&self.id, self.size())?;
+        self.partial.sealed.write_trailer(&self.id, self.size())?;
         if !mutants::is(Mutant::SkipFileFsync) {
             self.partial.sealed.file.sync_all()?;
         }

@@ -2,7 +2,7 @@
 
 use super::{
     FileError, Id, Key,
-    seal::{PIECE, Sealed},
+    seal::{CHUNK, Sealed},
 };
 use std::{
     fmt,
@@ -32,9 +32,9 @@ impl Reader {
         Self { sealed, size, at: 0, held: None, plain: Vec::new() }
     }
 
-    pub(super) fn of_whole(file: File, key: &Key, id: &Id) -> Result<Self, FileError> {
+    pub(super) fn open_complete(file: File, key: &Key, id: &Id) -> Result<Self, FileError> {
         let sealed = Sealed::open(file, key)?;
-        let size = sealed.read_end(id)?;
+        let size = sealed.read_trailer(id)?;
         Ok(Self::new(sealed, size))
     }
 
@@ -49,13 +49,13 @@ impl Read for Reader {
         if self.at >= self.size {
             return Ok(0);
         }
-        let number = self.at / PIECE;
+        let number = self.at / CHUNK;
         if self.held != Some(number) {
             self.held = None;
-            self.sealed.read_piece(number, self.size, &mut self.plain)?;
+            self.sealed.read_chunk(number, self.size, &mut self.plain)?;
             self.held = Some(number);
         }
-        let given = (&self.plain[(self.at % PIECE) as usize..]).read(into)?;
+        let given = (&self.plain[(self.at % CHUNK) as usize..]).read(into)?;
         self.at += given as u64;
         Ok(given)
     }

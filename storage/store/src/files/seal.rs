@@ -16,14 +16,14 @@ use ring::{
 use std::{fs::File, io, os::unix::fs::FileExt};
 
 /// The plaintext size of every chunk except the last.
-pub const PIECE_BYTES: usize = 64 * 1024;
-pub(super) const PIECE: u64 = PIECE_BYTES as u64;
+pub const CHUNK_BYTES: usize = 64 * 1024;
+pub(super) const CHUNK: u64 = CHUNK_BYTES as u64;
 const MAGIC: &[u8; 8] = b"OKNOBLB1";
-pub(super) const HEAD: u64 = 8 + 32;
+pub(super) const HEADER: u64 = 8 + 32;
 /// The overhead of a chunk: its nonce and tag.
-pub(super) const AROUND: u64 = 12 + 16;
-pub(super) const END: u64 = 32 + 8 + AROUND;
-const END_NUMBER: u64 = u64::MAX;
+pub(super) const CHUNK_OVERHEAD: u64 = 12 + 16;
+pub(super) const TRAILER: u64 = 32 + 8 + CHUNK_OVERHEAD;
+const TRAILER_NUMBER: u64 = u64::MAX;
 
 pub(super) fn random<const N: usize>() -> io::Result<[u8; N]> {
     let mut bytes = [0; N];
@@ -33,7 +33,7 @@ pub(super) fn random<const N: usize>() -> io::Result<[u8; N]> {
 
 /// Returns the file offset at which the chunks of `size` plaintext bytes end.
 pub(super) const fn length_for(size: u64) -> u64 {
-    HEAD + size + size.div_ceil(PIECE) * AROUND
+    HEADER + size + size.div_ceil(CHUNK) * CHUNK_OVERHEAD
 }
 
 /// An open encrypted file with its derived key.
@@ -52,7 +52,7 @@ impl Sealed {
     }
 
     pub fn open(file: File, key: &Key) -> Result<Self, FileError> {
-        let mut head = [0; HEAD as usize];
+        let mut head = [0; HEADER as usize];
         read_at(&file, &mut head, 0)?;
         let salt = head.strip_prefix(MAGIC).ok_or(FileError::Damaged("an unknown head"))?;
         Ok(Self { key: key.of_file(salt)?, file })
@@ -62,24 +62,25 @@ impl Sealed {
         Ok(Self { file: self.file.try_clone()?, key: self.key.clone() })
     }
 
-    pub fn write_piece(&self, number: u64, plain: &[u8]) -> Result<(), FileError> {
-        self.write(number, length_for(number * PIECE), plain)
+    pub fn write_chunk(&self, number: u64, plain: &[u8]) -> Result<(), FileError> {
+        self.write(number, length_for(number * CHUNK), plain)
     }
 
     /// Decrypts chunk `number` into `plain`. `size` is the file's plaintext size.
-    pub fn read_piece(&self, number: u64, size: u64, plain: &mut Vec<u8>) -> Result<(), FileError> {
-        self.read(number, length_for(number * PIECE), (size - number * PIECE).min(PIECE), plain)
+    pub fn read_chunk(&self, number: u64, size: u64, plain: &mut Vec<u8>) -> Result<(), FileError> {
+        self.read(number, length_for(number * CHUNK), (size - number * CHUNK).min(CHUNK), plain)
     }
 
-    pub fn write_end(&self, id: &Id, size: u64) -> Result<(), FileError> {
-        self.write(END_NUMBER, length_for(size), &[&id[..], &size.to_be_bytes()].concat())
+    pub fn write_trailer(&self, id: &Id, size: u64) -> Result<(), FileError> {
+        self.write(TRAILER_NUMBER, length_for(size), &[&id[..], &size.to_be_bytes()].concat())
     }
 
     /// Verifies that the trailer matches `id` and the file's length, and returns the plaintext size.
-    pub fn read_end(&self, id: &Id) -> Result<u64, FileError> {
-        let at = self.file.metadata()?.len().checked_sub(END).ok_or(FileError::Damaged("it is cut short"))?;
+    pub fn read_trailer(&self, id: &Id) -> Result<u64, FileError> {
+        let at =
+            self.file.metadata()?.len().checked_sub(TRAILER).ok_or(FileError::Damaged("it is cut short"))?;
         let mut end = Vec::new();
-        self.read(END_NUMBER, at, END - AROUND, &mut end)?;
+        self.read(TRAILER_NUMBER, at, TRAILER - CHUNK_OVERHEAD, &mut end)?;
         let size = end.strip_prefix(id).and_then(|size| size.try_into().ok()).map(u64::from_be_bytes);
         let size = size.ok_or(FileError::Damaged("it is another file"))?;
         if length_for(size) == at { Ok(size) } else { Err(FileError::Damaged("another length")) }
@@ -87,7 +88,7 @@ impl Sealed {
 
     fn write(&self, number: u64, at: u64, plain: &[u8]) -> Result<(), FileError> {
         let nonce = random::<NONCE_LEN>()?;
-        let mut record = Vec::with_capacity(plain.len() + AROUND as usize);
+        let mut record = Vec::with_capacity(plain.len() + CHUNK_OVERHEAD as usize);
         record.extend_from_slice(&nonce);
         record.extend_from_slice(plain);
         let (nonce, number) = (Nonce::assume_unique_for_key(nonce), Aad::from(number.to_be_bytes()));
@@ -97,11 +98,13 @@ impl Sealed {
     }
 
     fn read(&self, number: u64, at: u64, bytes: u64, plain: &mut Vec<u8>) -> Result<(), FileError> {
-        let unproven = |_| FileError::Damaged("a piece does not prove");
-        plain.resize((bytes + AROUND) as usize, 0);
+        let auth_failed = |_| FileError::Damaged("a piece does not prove");
+        plain.resize((bytes + CHUNK_OVERHEAD) as usize, 0);
         read_at(&self.file, plain, at)?;
-        let nonce = Nonce::try_assume_unique_for_key(&plain[..NONCE_LEN]).map_err(unproven)?;
-        self.key.open_within(nonce, Aad::from(number.to_be_bytes()), plain, NONCE_LEN..).map_err(unproven)?;
+        let nonce = Nonce::try_assume_unique_for_key(&plain[..NONCE_LEN]).map_err(auth_failed)?;
+        self.key
+            .open_within(nonce, Aad::from(number.to_be_bytes()), plain, NONCE_LEN..)
+            .map_err(auth_failed)?;
         plain.truncate(bytes as usize);
         Ok(())
     }

@@ -11,7 +11,7 @@ const LEVELS: usize = 7;
 
 impl RocksEngine {
     /// Returns per-family metrics as (family, metric, value).
-    pub fn family_figures(&self) -> Vec<(&'static str, &'static str, u64)> {
+    pub fn family_metrics(&self) -> Vec<(&'static str, &'static str, u64)> {
         let shared = &*self.0;
         let mut out = Vec::new();
         for cf in Cf::ALL {

@@ -10,7 +10,7 @@ use std::path::Path;
 const COMPACTIONS: &str = "rocksdb:low";
 
 /// Lowers the priority of this process's compaction threads, and returns how many were lowered.
-pub fn stand_back() -> usize {
+pub fn lower_compaction_priority() -> usize {
     let Ok(tasks) = std::fs::read_dir("/proc/self/task") else { return 0 };
     let compacts = |task: &Path| {
         std::fs::read_to_string(task.join("comm")).is_ok_and(|name| name.starts_with(COMPACTIONS))
@@ -43,8 +43,8 @@ mod tests {
                 .map(|task| {
                     let stat = std::fs::read_to_string(task.join("stat")).expect("a thread that lives");
                     // proc(5): nice is field 19; the name in brackets is field 2.
-                    let behind = stat.rsplit_once(')').expect("a name").1;
-                    behind.split_whitespace().nth(16).expect("a field").to_owned()
+                    let rest = stat.rsplit_once(')').expect("a name").1;
+                    rest.split_whitespace().nth(16).expect("a field").to_owned()
                 })
                 .collect()
         };

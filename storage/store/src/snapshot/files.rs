@@ -11,7 +11,7 @@ use std::{
 
 /// A flat directory of append-only files. A crash may lose any suffix of the data appended since the last
 /// sync.
-pub trait Place: Send {
+pub trait Staging: Send {
     /// Returns the names of all files, sorted.
     fn list(&self) -> Result<Vec<String>, StorageError>;
     /// Returns a file's size, or `None` if it does not exist.
@@ -26,8 +26,8 @@ pub trait Place: Send {
     fn sync(&mut self, name: &str) -> Result<(), StorageError>;
 }
 
-/// A [`Place`] backed by a directory, which is created if necessary.
-pub struct DirectoryPlace {
+/// A [`Staging`] backed by a directory, which is created if necessary.
+pub struct DirectoryStaging {
     path: PathBuf,
     /// The name and handle of the file last appended to.
     open: Option<(String, File)>,
@@ -61,7 +61,7 @@ pub(crate) fn remove_directory(path: &Path) -> Result<(), StorageError> {
     }
 }
 
-impl DirectoryPlace {
+impl DirectoryStaging {
     pub fn new(path: impl Into<PathBuf>) -> Result<Self, StorageError> {
         let path = path.into();
         fs::create_dir_all(&path).map_err(io_error(&path))?;
@@ -72,7 +72,7 @@ impl DirectoryPlace {
     }
 }
 
-impl Place for DirectoryPlace {
+impl Staging for DirectoryStaging {
     fn list(&self) -> Result<Vec<String>, StorageError> {
         names(&self.path)
     }

@@ -24,7 +24,7 @@ pub const FILE_NAME_BYTES_MAX: usize = 64;
 /// The cluster and node from which a snapshot comes. These values are only in `identity`, not in the
 /// database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct CopyOf {
+pub struct SnapshotOrigin {
     pub cluster: Uuid,
     pub generation: u64,
     /// The hash chain's initial value. In a restored or recovered cluster it comes from the original cluster.
@@ -32,7 +32,7 @@ pub struct CopyOf {
     pub node_id: u64,
 }
 
-impl CopyOf {
+impl SnapshotOrigin {
     pub fn new(record: &IdentityRecord) -> Self {
         Self {
             cluster: record.cluster,
@@ -112,7 +112,7 @@ impl Manifest {
         if !v1.files.windows(2).all(|w| w[0].0 < w[1].0) {
             return Err(corrupt(WHAT, "file names do not ascend"));
         }
-        if let Some(FileV1(name, ..)) = v1.files.iter().find(|f| !plain(f.0)) {
+        if let Some(FileV1(name, ..)) = v1.files.iter().find(|f| !is_safe_name(f.0)) {
             return Err(corrupt(WHAT, format!("file name {name:?}")));
         }
         Ok(Self {
@@ -142,7 +142,7 @@ impl Manifest {
 
 /// Returns true if a file name is safe. It may contain only letters, digits, dots, dashes and underscores,
 /// and must not start with a dot or with the underscore that marks our own files.
-fn plain(name: &str) -> bool {
+fn is_safe_name(name: &str) -> bool {
     !name.is_empty()
         && name.len() <= FILE_NAME_BYTES_MAX
         && !name.starts_with(['.', '_'])

@@ -3,7 +3,10 @@
 //! A snapshot has one file per column family, in which each row is a length-prefixed key and value. Transfers
 //! therefore grow with the state and can be interrupted at as many points.
 
-use super::{Candidate, CopyOf, Home, Manifest, ManifestFile, Pace, Place, Receiver, SnapshotError, Source};
+use super::{
+    Candidate, DatabaseHome, Manifest, ManifestFile, Receiver, SnapshotError, SnapshotOrigin, Source,
+    Staging, Throttle,
+};
 use crate::{
     codec::corrupt,
     engine::{Batch, Cf, Engine, Read, Sync},
@@ -19,7 +22,7 @@ use std::{collections::BTreeMap, ops::ControlFlow, sync::Arc};
 
 /// An incoming file: its bytes, and how many of them are synced.
 #[derive(Clone, Default)]
-struct Arriving {
+struct IncomingFile {
     bytes: Vec<u8>,
     synced: usize,
 }
@@ -27,7 +30,7 @@ struct Arriving {
 #[derive(Default)]
 struct Disk {
     databases: BTreeMap<String, MemoryEngine>,
-    incoming: BTreeMap<String, Arriving>,
+    incoming: BTreeMap<String, IncomingFile>,
 }
 
 /// A simulated disk that outlives a simulated process. Clones share it.
@@ -71,16 +74,16 @@ impl MemoryDisk {
             .incoming
             .iter()
             .map(|(name, file)| {
-                let loose = file.bytes.len() - file.synced;
-                let kept = file.synced + torn(loose).min(loose);
-                (name.clone(), Arriving { bytes: file.bytes[..kept].to_vec(), synced: kept })
+                let unsynced = file.bytes.len() - file.synced;
+                let kept = file.synced + torn(unsynced).min(unsynced);
+                (name.clone(), IncomingFile { bytes: file.bytes[..kept].to_vec(), synced: kept })
             })
             .collect();
         Self(Arc::new(Mutex::new(Disk { databases, incoming })))
     }
 
     /// Flips one bit in the given byte of an incoming file, if the file is that long.
-    pub fn rot_incoming(&self, name: &str, byte: usize) {
+    pub fn corrupt_incoming(&self, name: &str, byte: usize) {
         if let Some(byte) = self.0.lock().incoming.get_mut(name).and_then(|f| f.bytes.get_mut(byte)) {
             *byte ^= 1;
         }
@@ -105,14 +108,18 @@ impl MemoryHome {
     }
 }
 
-impl Home for MemoryHome {
+impl DatabaseHome for MemoryHome {
     fn engine(&self) -> Arc<dyn Engine> {
         Arc::new(self.live.1.clone())
     }
 
-    fn take(&self, of: &CopyOf, pace: Pace<'_>) -> Result<Arc<dyn Source>, SnapshotError> {
+    fn take(
+        &self,
+        origin: &SnapshotOrigin,
+        throttle: Throttle<'_>,
+    ) -> Result<Arc<dyn Source>, SnapshotError> {
         let view = self.live.1.view();
-        let (mut manifest, batch) = super::strip(&*view, of, pace)?;
+        let (mut manifest, batch) = super::strip(&*view, origin, throttle)?;
         // Only `meta` changes, so only it goes through a scratch engine. The other families are written
         // straight from the view.
         let meta = MemoryEngine::new();
@@ -126,8 +133,8 @@ impl Home for MemoryHome {
         let mut files = Vec::new();
         for cf in Cf::ALL.into_iter().filter(|cf| *cf != Cf::Log) {
             let bytes = if cf == Cf::Meta { write_out(&meta, cf)? } else { write_out(&*view, cf)? };
-            if !pace(bytes.len() as u64) {
-                return Err(SnapshotError::GivenUp);
+            if !throttle(bytes.len() as u64) {
+                return Err(SnapshotError::Aborted);
             }
             files.push((cf.name(), bytes));
         }
@@ -143,20 +150,20 @@ impl Home for MemoryHome {
         Ok(Arc::new(MemorySource { manifest, files: files.into_iter().map(|(_, b)| b.into()).collect() }))
     }
 
-    fn incoming(&self) -> Result<Box<dyn Place>, StorageError> {
-        Ok(Box::new(MemoryPlace(self.disk.clone())))
+    fn incoming(&self) -> Result<Box<dyn Staging>, StorageError> {
+        Ok(Box::new(MemoryStaging(self.disk.clone())))
     }
 
     fn candidate(&self, receiver: Receiver) -> Result<Candidate, SnapshotError> {
-        let (manifest, place) = receiver.into_parts()?;
-        drop(place);
+        let (manifest, staging) = receiver.into_parts()?;
+        drop(staging);
         let live = self.live.0.lock().clone();
         let name = super::free_name(&manifest, &live, |name| self.disk.database(name).is_some())
             .ok_or(SnapshotError::Old { index: manifest.index, applied: manifest.index })?;
         let files = std::mem::take(&mut self.disk.0.lock().incoming);
         let engine = MemoryEngine::new();
         let mut batch = Batch::default();
-        for (file, Arriving { mut bytes, .. }) in files {
+        for (file, IncomingFile { mut bytes, .. }) in files {
             if mutants::is(Mutant::InstallHalfSnapshot) && file == Cf::Entity.name() {
                 bytes.clear();
             }
@@ -227,9 +234,9 @@ impl Source for MemorySource {
 }
 
 /// The staging area of a [`MemoryDisk`].
-struct MemoryPlace(MemoryDisk);
+struct MemoryStaging(MemoryDisk);
 
-impl Place for MemoryPlace {
+impl Staging for MemoryStaging {
     fn list(&self) -> Result<Vec<String>, StorageError> {
         Ok(self.0.0.lock().incoming.keys().cloned().collect())
     }

@@ -2,18 +2,18 @@
 //!
 //! A snapshot is the database at one applied index S, without the log and node-local keys. Its commit and
 //! applied index are S, and its log counts as truncated at (S, term). It is sent as the files listed in a
-//! [`Manifest`]. [`Home`] hides what differs between a real and a simulated node: where databases are stored
+//! [`Manifest`]. [`DatabaseHome`] hides what differs between a real and a simulated node: where databases are stored
 //! and how they are copied. The rest is shared code, here and in `receive`.
 //!
 //! | step | sender | receiver |
 //! |---|---|---|
-//! | take | [`Home::take`], on a dedicated thread | |
+//! | take | [`DatabaseHome::take`], on a dedicated thread | |
 //! | send | [`Source::read`] in chunks | [`Receiver::begin`] (also resumes), [`Receiver::put`] |
-//! | verify | | [`Home::candidate`], once [`Receiver::wanted`] is `None` |
+//! | verify | | [`DatabaseHome::candidate`], once [`Receiver::wanted`] is `None` |
 //! | install | | [`install`] on the raft thread, for the Ready that carries the snapshot |
 //!
 //! A single write of `identity` in [`install`] switches databases: before it the old one is complete and
-//! live, and after it the new one. At the next start, [`Home`]'s implementations remove any database that
+//! live, and after it the new one. At the next start, [`DatabaseHome`]'s implementations remove any database that
 //! `identity` does not name.
 
 pub(crate) mod files;
@@ -26,10 +26,10 @@ mod rocks;
 #[cfg(feature = "rocksdb")]
 pub use self::rocks::RocksHome;
 pub use self::{
-    files::{DirectoryPlace, Place},
-    manifest::{CopyOf, FILE_NAME_BYTES_MAX, FILES_MAX, Manifest, ManifestFile},
+    files::{DirectoryStaging, Staging},
+    manifest::{FILE_NAME_BYTES_MAX, FILES_MAX, Manifest, ManifestFile, SnapshotOrigin},
     memory::{MemoryDisk, MemoryHome},
-    receive::{Put, Receiver, Wanted},
+    receive::{ChunkPosition, ChunkResult, Receiver},
 };
 use crate::{
     codec::corrupt,
@@ -58,9 +58,9 @@ const READ_BYTES: usize = 1024 * 1024;
 pub enum SnapshotError {
     #[error(transparent)]
     Storage(#[from] StorageError),
-    /// The caller's [`Pace`] callback aborted the work.
+    /// The caller's [`Throttle`] callback aborted the work.
     #[error("the copy was given up")]
-    GivenUp,
+    Aborted,
     /// The snapshot belongs to another cluster or generation.
     #[error("the copy is of {found}, this node of {own}")]
     Foreign { found: String, own: String },
@@ -80,12 +80,12 @@ pub enum SnapshotError {
     /// The files match their checksums, but the database in them does not match the manifest. The sender is
     /// at fault.
     #[error("the copy is not what its manifest says: {0}")]
-    NotAsSaid(String),
+    ManifestMismatch(String),
 }
 
 /// A throttle, called after each piece of work with its size in bytes. It may sleep to limit the rate, or
 /// return `false` to abort.
-pub type Pace<'a> = &'a mut dyn FnMut(u64) -> bool;
+pub type Throttle<'a> = &'a mut dyn FnMut(u64) -> bool;
 
 /// A snapshot that is ready to send. Dropping it deletes its files.
 pub trait Source: Send + std::marker::Sync {
@@ -96,18 +96,18 @@ pub trait Source: Send + std::marker::Sync {
 }
 
 /// The location of a node's databases: the live one, and snapshots being sent or received.
-pub trait Home: Send + std::marker::Sync + 'static {
+pub trait DatabaseHome: Send + std::marker::Sync + 'static {
     /// Returns the live database, through a slot that stays valid when a snapshot is installed. Open the log
     /// and the state on it.
     fn engine(&self) -> Arc<dyn Engine>;
 
     /// Takes a snapshot of the live database at its applied index. It reads every byte for the checksums, so
     /// keep it off the raft and apply threads. The live database is busy only briefly.
-    fn take(&self, of: &CopyOf, pace: Pace<'_>) -> Result<Arc<dyn Source>, SnapshotError>;
+    fn take(&self, of: &SnapshotOrigin, pace: Throttle<'_>) -> Result<Arc<dyn Source>, SnapshotError>;
 
     /// Returns the staging area for received files, which still holds those of an interrupted transfer. Only
     /// one transfer may use it at a time.
-    fn incoming(&self) -> Result<Box<dyn Place>, StorageError>;
+    fn incoming(&self) -> Result<Box<dyn Staging>, StorageError>;
 
     /// Moves the received files to their own directory, opens them as a database and checks it against the
     /// manifest. `receiver` must be complete. It is slow, so keep it off the raft and apply threads.
@@ -122,7 +122,7 @@ pub struct Candidate {
     directory: String,
     engine: Arc<dyn Engine>,
     /// Makes this the live database. The old one is removed when its last view is dropped.
-    enter: Option<Box<dyn FnOnce() + Send>>,
+    activate: Option<Box<dyn FnOnce() + Send>>,
     /// Deletes this database.
     discard: Option<Box<dyn FnOnce() + Send>>,
 }
@@ -132,10 +132,11 @@ impl Candidate {
         manifest: Manifest,
         directory: String,
         engine: Arc<dyn Engine>,
-        enter: Box<dyn FnOnce() + Send>,
+        activate: Box<dyn FnOnce() + Send>,
         discard: Box<dyn FnOnce() + Send>,
     ) -> Result<Self, SnapshotError> {
-        let candidate = Self { manifest, directory, engine, enter: Some(enter), discard: Some(discard) };
+        let candidate =
+            Self { manifest, directory, engine, activate: Some(activate), discard: Some(discard) };
         candidate.check()?;
         Ok(candidate)
     }
@@ -150,29 +151,30 @@ impl Candidate {
 
     /// Compares the database with its manifest.
     fn check(&self) -> Result<(), SnapshotError> {
-        let (read, said) = (&*self.engine, &self.manifest);
-        let wrong = |what: &str| Err(SnapshotError::NotAsSaid(what.to_owned()));
-        let Some(mark) = read.get(Cf::Meta, keys::MARK)? else { return wrong("it has no applied mark") };
+        let (read, expected) = (&*self.engine, &self.manifest);
+        let mismatch = |what: &str| Err(SnapshotError::ManifestMismatch(what.to_owned()));
+        let Some(mark) = read.get(Cf::Meta, keys::MARK)? else { return mismatch("it has no applied mark") };
         let MarkV1(index, term, chain, time_ms) = rows::parse_mark(&mark)?;
-        if (index, term, chain, time_ms) != (said.index, said.term, said.chain, said.time_ms) {
-            return wrong("index, term, chain or time");
+        if (index, term, chain, time_ms) != (expected.index, expected.term, expected.chain, expected.time_ms)
+        {
+            return mismatch("index, term, chain or time");
         }
         let Some(node_mark) = read.get(Cf::Meta, keys::NODE_MARK)? else {
-            return wrong("it has no configuration state");
+            return mismatch("it has no configuration state");
         };
-        if rows::parse_node_mark(&node_mark)? != (index, said.conf_state.clone()) {
-            return wrong("commit index or configuration state");
+        if rows::parse_node_mark(&node_mark)? != (index, expected.conf_state.clone()) {
+            return mismatch("commit index or configuration state");
         }
         // Loading the log lets us check that it is truncated at S and has no entries.
         let log = log::load(read)?;
         if log.truncated != (index, term) || log.last != index || log.hard_state != HardState::default() {
-            return wrong("it holds a log, or another node's vote");
+            return mismatch("it holds a log, or another node's vote");
         }
         if view::chain_at(read, index)? != Some(chain) {
-            return wrong("its journal does not end in its chain");
+            return mismatch("its journal does not end in its chain");
         }
-        if view::members(read)? != said.members || view::level(read)? != said.level {
-            return wrong("members or feature level");
+        if view::members(read)? != expected.members || view::level(read)? != expected.level {
+            return mismatch("members or feature level");
         }
         // Matching checksums prove only that these are the sender's files, which may already have been
         // corrupt. Read everything, so that corruption does not spread between members.
@@ -250,7 +252,7 @@ pub fn install(
     vote: (u64, u64),
     level_known: u32,
 ) -> Result<(), SnapshotError> {
-    let mark = state.mark().clone();
+    let mark = state.position().clone();
     check(&candidate.manifest, identity.record(), mark.index, level_known)?;
     if mark.index > 0 && view::chain_at(&*candidate.engine, mark.index)? != Some(mark.chain) {
         return Err(SnapshotError::Diverged { index: mark.index });
@@ -260,7 +262,7 @@ pub fn install(
     // can tell.
     candidate.discard = None;
     name(&candidate, identity, vote)?;
-    enter(candidate, log, state)
+    activate(candidate, log, state)
 }
 
 /// Step 2 of [`install`]: writes term and vote into the candidate.
@@ -297,13 +299,13 @@ pub(crate) fn name(
 }
 
 /// Step 4 of [`install`]: switches the log, the state and readers to the candidate.
-pub(crate) fn enter(
+pub(crate) fn activate(
     mut candidate: Candidate,
     log: &LogStore,
     state: &mut StateStore,
 ) -> Result<(), SnapshotError> {
-    if let Some(enter) = candidate.enter.take() {
-        enter();
+    if let Some(activate) = candidate.activate.take() {
+        activate();
     }
     log.reload()?;
     state.reload()?;
@@ -315,14 +317,18 @@ pub(crate) fn enter(
 ///
 /// It scrubs all data first, because file checksums do not validate the contents and corruption would spread
 /// to a healthy member. An error means that this node's own data is corrupt.
-fn strip(read: &dyn Read, of: &CopyOf, pace: Pace<'_>) -> Result<(Manifest, Batch), SnapshotError> {
-    let mut pass = Pass::of_a_copy();
+fn strip(
+    read: &dyn Read,
+    origin: &SnapshotOrigin,
+    throttle: Throttle<'_>,
+) -> Result<(Manifest, Batch), SnapshotError> {
+    let mut pass = Pass::for_snapshot();
     let mut done = false;
     while !done {
-        let before = pass.seen().bytes;
+        let before = pass.stats().bytes;
         done = pass.step(read, READ_BYTES)?;
-        if !pace(pass.seen().bytes - before) {
-            return Err(SnapshotError::GivenUp);
+        if !throttle(pass.stats().bytes - before) {
+            return Err(SnapshotError::Aborted);
         }
     }
     let mark = read.get(Cf::Meta, keys::MARK)?.ok_or_else(|| corrupt("copy", "nothing was ever applied"))?;
@@ -336,10 +342,10 @@ fn strip(read: &dyn Read, of: &CopyOf, pace: Pace<'_>) -> Result<(Manifest, Batc
     batch.put(Cf::Meta, keys::NODE_MARK.to_vec(), rows::node_mark(index, &conf_state)?);
     batch.put(Cf::Meta, keys::TRUNCATED.to_vec(), log::truncated_row((index, term))?);
     let manifest = Manifest {
-        cluster: of.cluster,
-        generation: of.generation,
-        genesis: of.genesis,
-        taken_by: of.node_id,
+        cluster: origin.cluster,
+        generation: origin.generation,
+        genesis: origin.genesis,
+        taken_by: origin.node_id,
         index,
         term,
         chain,

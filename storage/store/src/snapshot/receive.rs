@@ -4,7 +4,7 @@
 //! Files left by an earlier transfer are reused: complete ones from any snapshot if name and hash match, and
 //! a partial one only from the same snapshot.
 
-use super::{CHUNK_BYTES_MAX, Manifest, Pace, Place, SnapshotError};
+use super::{CHUNK_BYTES_MAX, Manifest, SnapshotError, Staging, Throttle};
 use crate::error::StorageError;
 use sha2::{Digest, Sha256};
 
@@ -14,7 +14,7 @@ const MANIFEST: &str = "_manifest";
 
 /// The position of the next byte that a receiver needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Wanted {
+pub struct ChunkPosition {
     /// The index of the file in the manifest.
     pub file: usize,
     pub offset: u64,
@@ -22,7 +22,7 @@ pub struct Wanted {
 
 /// The result of writing a chunk. In every case, [`Receiver::wanted`] shows what to send next.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Put {
+pub enum ChunkResult {
     Taken,
     /// The chunk was at the wrong position, had an invalid size or was corrupted in transit.
     Refused(String),
@@ -37,44 +37,44 @@ pub enum Put {
 /// present, and `hash` is their running hash.
 pub struct Receiver {
     manifest: Manifest,
-    place: Box<dyn Place>,
+    staging: Box<dyn Staging>,
     file: usize,
     offset: u64,
     hash: Sha256,
 }
 
 impl Receiver {
-    /// Starts or resumes a transfer. It rehashes the files already present, throttled by `pace`.
+    /// Starts or resumes a transfer. It rehashes the files already present, throttled by `throttle`.
     pub fn begin(
         manifest: Manifest,
-        mut place: Box<dyn Place>,
-        pace: Pace<'_>,
+        mut staging: Box<dyn Staging>,
+        throttle: Throttle<'_>,
     ) -> Result<Self, SnapshotError> {
         let encoded = manifest.encode()?;
-        let same = place.read(MANIFEST, 0, encoded.len() + 1).is_ok_and(|found| found == encoded);
-        for name in place.list()? {
+        let same = staging.read(MANIFEST, 0, encoded.len() + 1).is_ok_and(|found| found == encoded);
+        for name in staging.list()? {
             let wanted = manifest.files.iter().any(|f| f.name == name);
             if !(wanted || same && name == MANIFEST) {
-                place.remove(&name)?;
+                staging.remove(&name)?;
             }
         }
         if !same {
-            place.append(MANIFEST, &encoded)?;
-            place.sync(MANIFEST)?;
+            staging.append(MANIFEST, &encoded)?;
+            staging.sync(MANIFEST)?;
         }
-        let mut receiver = Self { manifest, place, file: 0, offset: 0, hash: Sha256::new() };
-        receiver.look_through(same, pace)?;
+        let mut receiver = Self { manifest, staging, file: 0, offset: 0, hash: Sha256::new() };
+        receiver.skip_received(same, throttle)?;
         Ok(receiver)
     }
 
     /// Advances past files that are already complete and correct. It resumes the first incomplete one if
     /// `same` is set, and otherwise discards it.
-    fn look_through(&mut self, same: bool, pace: Pace<'_>) -> Result<(), SnapshotError> {
+    fn skip_received(&mut self, same: bool, throttle: Throttle<'_>) -> Result<(), SnapshotError> {
         while let Some(file) = self.manifest.files.get(self.file) {
             let name = file.name.clone();
-            let mut left = match self.place.size(&name)? {
+            let mut left = match self.staging.size(&name)? {
                 Some(size) if size > file.bytes || size < file.bytes && !same => {
-                    self.place.remove(&name)?;
+                    self.staging.remove(&name)?;
                     0
                 }
                 Some(size) => size,
@@ -82,15 +82,15 @@ impl Receiver {
             };
             (self.offset, self.hash) = (0, Sha256::new());
             while left > 0 {
-                let bytes = self.place.read(&name, self.offset, CHUNK_BYTES_MAX)?;
+                let bytes = self.staging.read(&name, self.offset, CHUNK_BYTES_MAX)?;
                 if bytes.is_empty() {
                     break;
                 }
                 self.hash.update(&bytes);
                 self.offset += bytes.len() as u64;
                 left = left.saturating_sub(bytes.len() as u64);
-                if !pace(bytes.len() as u64) {
-                    return Err(SnapshotError::GivenUp);
+                if !throttle(bytes.len() as u64) {
+                    return Err(SnapshotError::Aborted);
                 }
             }
             if self.offset < file.bytes {
@@ -109,8 +109,9 @@ impl Receiver {
     }
 
     /// Returns the position of the next byte needed, or `None` if the snapshot is complete.
-    pub fn wanted(&self) -> Option<Wanted> {
-        (self.file < self.manifest.files.len()).then_some(Wanted { file: self.file, offset: self.offset })
+    pub fn wanted(&self) -> Option<ChunkPosition> {
+        (self.file < self.manifest.files.len())
+            .then_some(ChunkPosition { file: self.file, offset: self.offset })
     }
 
     /// Returns the number of bytes received, for progress reports.
@@ -119,33 +120,35 @@ impl Receiver {
     }
 
     /// Writes a chunk whose crc32c is `crc`. `Err` is a fatal disk error.
-    pub fn put(&mut self, at: Wanted, data: &[u8], crc: u32) -> Result<Put, SnapshotError> {
-        let Some(wanted) = self.wanted() else { return Ok(Put::Refused("everything is here".into())) };
+    pub fn put(&mut self, at: ChunkPosition, data: &[u8], crc: u32) -> Result<ChunkResult, SnapshotError> {
+        let Some(wanted) = self.wanted() else {
+            return Ok(ChunkResult::Refused("everything is here".into()));
+        };
         if at != wanted {
-            return Ok(Put::Refused(format!("{at:?} came, {wanted:?} is wanted")));
+            return Ok(ChunkResult::Refused(format!("{at:?} came, {wanted:?} is wanted")));
         }
         let file = &self.manifest.files[self.file];
         if data.len() > CHUNK_BYTES_MAX || self.offset + data.len() as u64 > file.bytes {
-            return Ok(Put::Refused(format!("{} bytes are too many", data.len())));
+            return Ok(ChunkResult::Refused(format!("{} bytes are too many", data.len())));
         }
         if data.is_empty() && file.bytes > 0 {
-            return Ok(Put::Refused("an empty chunk".into()));
+            return Ok(ChunkResult::Refused("an empty chunk".into()));
         }
         if crc32c::crc32c(data) != crc {
-            return Ok(Put::Refused("the chunk was damaged on the way".into()));
+            return Ok(ChunkResult::Refused("the chunk was damaged on the way".into()));
         }
-        self.place.append(&file.name, data)?;
+        self.staging.append(&file.name, data)?;
         self.hash.update(data);
         self.offset += data.len() as u64;
         if self.offset < file.bytes {
-            return Ok(Put::Taken);
+            return Ok(ChunkResult::Taken);
         }
         if let Some(why) = self.finish_file()? {
-            return Ok(Put::Damaged(why));
+            return Ok(ChunkResult::Damaged(why));
         }
         // The next files may be empty or left from an earlier transfer.
-        self.look_through(false, &mut |_| true)?;
-        Ok(Put::Taken)
+        self.skip_received(false, &mut |_| true)?;
+        Ok(ChunkResult::Taken)
     }
 
     /// Verifies and syncs the current file once all its bytes are present. Returns the reason if it is
@@ -155,23 +158,23 @@ impl Receiver {
         let found: [u8; 32] = std::mem::take(&mut self.hash).finalize().into();
         self.offset = 0;
         if found != file.sha256 {
-            self.place.remove(&file.name)?;
+            self.staging.remove(&file.name)?;
             return Ok(Some(format!("file {} is not what the manifest says", file.name)));
         }
         // Create the file, in case it is empty and no chunk was sent.
-        self.place.append(&file.name, &[])?;
-        self.place.sync(&file.name)?;
+        self.staging.append(&file.name, &[])?;
+        self.staging.sync(&file.name)?;
         self.file += 1;
         Ok(None)
     }
 
     /// Finishes a complete transfer and returns the manifest and the staging area, which then holds only the
     /// snapshot's files.
-    pub(crate) fn into_parts(mut self) -> Result<(Manifest, Box<dyn Place>), SnapshotError> {
+    pub(crate) fn into_parts(mut self) -> Result<(Manifest, Box<dyn Staging>), SnapshotError> {
         if let Some(wanted) = self.wanted() {
-            return Err(SnapshotError::NotAsSaid(format!("{wanted:?} has not come")));
+            return Err(SnapshotError::ManifestMismatch(format!("{wanted:?} has not come")));
         }
-        self.place.remove(MANIFEST)?;
-        Ok((self.manifest, self.place))
+        self.staging.remove(MANIFEST)?;
+        Ok((self.manifest, self.staging))
     }
 }

@@ -8,8 +8,8 @@
 //! ```
 
 use super::{
-    Candidate, CopyOf, DirectoryPlace, Home, Manifest, ManifestFile, Pace, Place, Receiver, SnapshotError,
-    Source, files,
+    Candidate, DatabaseHome, DirectoryStaging, Manifest, ManifestFile, Receiver, SnapshotError,
+    SnapshotOrigin, Source, Staging, Throttle, files,
 };
 use crate::{
     engine::Engine,
@@ -30,7 +30,7 @@ use std::{
 };
 
 const INCOMING: &str = "incoming";
-const COPIES: &str = "copies";
+const OUTGOING: &str = "copies";
 /// The prefix of database directory names.
 const DATABASE: &str = "db";
 /// The read size for hashing a file.
@@ -47,7 +47,7 @@ pub struct RocksHome {
     data: PathBuf,
     options: RocksOptions,
     live: Arc<Live>,
-    copies: AtomicU64,
+    outgoing: AtomicU64,
 }
 
 impl RocksHome {
@@ -63,13 +63,13 @@ impl RocksHome {
         for name in files::names(&data)? {
             let path = data.join(&name);
             let database = name == DATABASE || name.starts_with("db-");
-            if name == COPIES || database && path != live.path() && path.is_dir() {
+            if name == OUTGOING || database && path != live.path() && path.is_dir() {
                 tracing::info!(path = %path.display(), "what `identity` does not name is removed");
                 files::remove_directory(&path)?;
             }
         }
         let live = Live { slot: EngineSlot::new(Arc::new(live.clone())), engine: Mutex::new(live) };
-        Ok(Self { data, options: options.clone(), live: Arc::new(live), copies: AtomicU64::new(0) })
+        Ok(Self { data, options: options.clone(), live: Arc::new(live), outgoing: AtomicU64::new(0) })
     }
 
     /// Returns the live database as a `RocksEngine`, for checkpoints or its path.
@@ -78,33 +78,38 @@ impl RocksHome {
     }
 }
 
-impl Home for RocksHome {
+impl DatabaseHome for RocksHome {
     fn engine(&self) -> Arc<dyn Engine> {
         Arc::new(self.live.slot.clone())
     }
 
-    fn take(&self, of: &CopyOf, pace: Pace<'_>) -> Result<Arc<dyn Source>, SnapshotError> {
-        let copies = self.data.join(COPIES);
-        fs::create_dir_all(&copies).map_err(files::io_error(&copies))?;
-        let path = copies.join(self.copies.fetch_add(1, Ordering::Relaxed).to_string());
-        let copy = Directory { path: path.clone() };
+    fn take(
+        &self,
+        origin: &SnapshotOrigin,
+        throttle: Throttle<'_>,
+    ) -> Result<Arc<dyn Source>, SnapshotError> {
+        let outgoing = self.data.join(OUTGOING);
+        fs::create_dir_all(&outgoing).map_err(files::io_error(&outgoing))?;
+        let path = outgoing.join(self.outgoing.fetch_add(1, Ordering::Relaxed).to_string());
+        let checkpoint = Directory { path: path.clone() };
         self.live().checkpoint(&path)?;
-        let (mut manifest, names) =
-            RocksEngine::strip_copy(&path, &self.options, |copy| super::strip(copy, of, &mut *pace))?;
-        manifest.files = sums(&path, &names, pace)?;
+        let (mut manifest, names) = RocksEngine::strip_checkpoint(&path, &self.options, |checkpoint| {
+            super::strip(checkpoint, origin, &mut *throttle)
+        })?;
+        manifest.files = hash_files(&path, &names, throttle)?;
         if manifest.files.len() > super::FILES_MAX {
             return Err(StorageError::TooLarge(format!("a copy of {} files", manifest.files.len())).into());
         }
-        Ok(Arc::new(RocksSource { manifest, copy }))
+        Ok(Arc::new(RocksSource { manifest, checkpoint }))
     }
 
-    fn incoming(&self) -> Result<Box<dyn Place>, StorageError> {
-        Ok(Box::new(DirectoryPlace::new(self.data.join(INCOMING))?))
+    fn incoming(&self) -> Result<Box<dyn Staging>, StorageError> {
+        Ok(Box::new(DirectoryStaging::new(self.data.join(INCOMING))?))
     }
 
     fn candidate(&self, receiver: Receiver) -> Result<Candidate, SnapshotError> {
-        let (manifest, place) = receiver.into_parts()?;
-        drop(place);
+        let (manifest, staging) = receiver.into_parts()?;
+        drop(staging);
         let live = self.live();
         let live = live.path().file_name().unwrap_or_default().to_string_lossy();
         let name = super::free_name(&manifest, &live, |name| self.data.join(name).exists())
@@ -134,7 +139,11 @@ impl Home for RocksHome {
 }
 
 /// Computes the size and SHA-256 of each of a snapshot's files.
-fn sums(path: &Path, names: &[String], pace: Pace<'_>) -> Result<Vec<ManifestFile>, SnapshotError> {
+fn hash_files(
+    path: &Path,
+    names: &[String],
+    throttle: Throttle<'_>,
+) -> Result<Vec<ManifestFile>, SnapshotError> {
     let mut out = Vec::with_capacity(names.len());
     for name in names {
         let (mut hash, mut bytes) = (Sha256::new(), 0);
@@ -145,8 +154,8 @@ fn sums(path: &Path, names: &[String], pace: Pace<'_>) -> Result<Vec<ManifestFil
             }
             hash.update(&piece);
             bytes += piece.len() as u64;
-            if !pace(piece.len() as u64) {
-                return Err(SnapshotError::GivenUp);
+            if !throttle(piece.len() as u64) {
+                return Err(SnapshotError::Aborted);
             }
         }
         out.push(ManifestFile { name: name.clone(), bytes, sha256: hash.finalize().into() });
@@ -174,7 +183,7 @@ impl Drop for Directory {
 
 struct RocksSource {
     manifest: Manifest,
-    copy: Directory,
+    checkpoint: Directory,
 }
 
 impl Source for RocksSource {
@@ -184,6 +193,6 @@ impl Source for RocksSource {
 
     fn read(&self, file: usize, offset: u64, max: usize) -> Result<Bytes, StorageError> {
         let Some(file) = self.manifest.files.get(file) else { return Ok(Bytes::new()) };
-        files::read_at(&self.copy.path.join(&file.name), offset, max)
+        files::read_at(&self.checkpoint.path.join(&file.name), offset, max)
     }
 }

@@ -60,7 +60,7 @@ pub fn founded_log(cluster: Uuid, length: u64, text: &str) -> Vec<LogEntry> {
     let found = SystemOp::Found { cluster, members: members() };
     let mut log = vec![entry(1, 1, &system("founding", 1, 1, found))];
     for index in 2..=length {
-        log.push(entry(index, 1, &moving(&format!("case/{index}"), 1, index, CommitId::NONE, text)));
+        log.push(entry(index, 1, &with_event(&format!("case/{index}"), 1, index, CommitId::NONE, text)));
     }
     log
 }
@@ -75,7 +75,7 @@ pub fn bare(key: &str, term: u64, counter: u64, base: CommitId) -> Commit {
 }
 
 /// Builds a commit with one event and a root.
-pub fn moving(key: &str, term: u64, counter: u64, base: CommitId, text: &str) -> Commit {
+pub fn with_event(key: &str, term: u64, counter: u64, base: CommitId, text: &str) -> Commit {
     let mut commit = bare(key, term, counter, base);
     commit.events = vec![record(EVENT, text)];
     commit.root = Some(inline(ROOT, format!("root after {text}")));
@@ -88,7 +88,7 @@ pub fn system(name: &str, term: u64, counter: u64, op: SystemOp) -> Commit {
 
 /// Builds a commit that writes a note to the journal.
 pub fn note(name: &str, term: u64, counter: u64, base: CommitId, text: &str) -> Commit {
-    let mut commit = moving(&format!("sys/{name}"), term, counter, base, text);
+    let mut commit = with_event(&format!("sys/{name}"), term, counter, base, text);
     commit.system = Some(SystemOp::Note { record: commit.events[0].clone() });
     commit
 }
@@ -104,7 +104,7 @@ pub fn request(ms: i64, n: u64, principal: &str, hash: u8) -> RequestRef {
 }
 
 /// Attaches a request to the commit, with a reply to store for it.
-pub fn asked(mut commit: Commit, request: RequestRef, reply: &str) -> Commit {
+pub fn with_request(mut commit: Commit, request: RequestRef, reply: &str) -> Commit {
     commit.origin = Some(Origin {
         principal: request.key.principal.clone(),
         workstation: "window-3".into(),
@@ -163,7 +163,7 @@ pub struct Model {
 }
 
 impl Model {
-    fn judge(&self, c: &Commit, entry_term: u64) -> Outcome {
+    fn check(&self, c: &Commit, entry_term: u64) -> Outcome {
         for r in c.requests() {
             if let Some((hash, reply)) = self.requests.get(&(r.key.id, r.key.principal.clone())) {
                 return if *hash == r.hash {
@@ -197,7 +197,7 @@ impl Model {
     }
 
     pub fn apply(&mut self, c: &Commit, entry_term: u64) -> Outcome {
-        let outcome = self.judge(c, entry_term);
+        let outcome = self.check(c, entry_term);
         if outcome != Outcome::Applied {
             return outcome;
         }
@@ -263,7 +263,7 @@ impl Model {
     pub fn compare(&self, state: &StateStore) {
         let reader = state.reader();
         let view = reader.view();
-        assert_eq!(view.mark().expect("reads").time_ms, self.time_ms);
+        assert_eq!(view.position().expect("reads").time_ms, self.time_ms);
         for (key, head) in &self.heads {
             let stored = view.entity(key).expect("reads").expect("the entity is there");
             assert_eq!(stored.head, *head, "{key}");
@@ -331,7 +331,7 @@ pub fn make_log(choices: &[Choice]) -> (Vec<LogEntry>, Vec<Outcome>, Model) {
     let mut model = Model::default();
     let (mut log, mut outcomes): (Vec<LogEntry>, Vec<Outcome>) = (vec![], vec![]);
     let (mut term, mut counter, mut now) = (1, 0, 1_000_000_000);
-    let mut asked_before: Vec<RequestRef> = Vec::new();
+    let mut earlier_requests: Vec<RequestRef> = Vec::new();
     for c in choices {
         let index = log.len() as u64 + 1;
         counter += 1;
@@ -341,8 +341,13 @@ pub fn make_log(choices: &[Choice]) -> (Vec<LogEntry>, Vec<Outcome>, Model) {
         let flag = |bit: u16| c.flags & (1 << bit) != 0;
         let base = model.heads.get(&entity(name)).copied().unwrap_or(CommitId::NONE);
         let entry_term = term;
-        let mut commit =
-            moving(name, term, counter, base, &format!("event {index} {}", "x".repeat(usize::from(c.pick))));
+        let mut commit = with_event(
+            name,
+            term,
+            counter,
+            base,
+            &format!("event {index} {}", "x".repeat(usize::from(c.pick))),
+        );
         commit.time_ms = if flag(0) { now } else { now - 60_000 };
         match c.what {
             0..=7 => decorate(&mut commit, c, target, &model),
@@ -353,14 +358,14 @@ pub fn make_log(choices: &[Choice]) -> (Vec<LogEntry>, Vec<Outcome>, Model) {
             9 => commit.term = term - 1,
             10 | 11 => {
                 let before =
-                    pick(asked_before.clone(), c.pick).unwrap_or_else(|| request(now, index, "w/1", 1));
+                    pick(earlier_requests.clone(), c.pick).unwrap_or_else(|| request(now, index, "w/1", 1));
                 let hash = if flag(1) { before.hash } else { [99; 32] };
-                commit = asked(commit, RequestRef { hash, ..before }, "another answer");
+                commit = with_request(commit, RequestRef { hash, ..before }, "another answer");
             }
             12 => {
                 if let Some(key) = pick(model.outbox.keys().cloned(), c.pick) {
                     let base = model.heads.get(&key.target).copied().unwrap_or(CommitId::NONE);
-                    commit = moving(key.target.as_str(), term, counter, base, "delivered");
+                    commit = with_event(key.target.as_str(), term, counter, base, "delivered");
                     commit.consumed = vec![key];
                 }
             }
@@ -375,7 +380,7 @@ pub fn make_log(choices: &[Choice]) -> (Vec<LogEntry>, Vec<Outcome>, Model) {
             14 => {
                 if let Some(key) = pick(model.timers.iter().cloned(), c.pick) {
                     let base = model.heads.get(&key.entity).copied().unwrap_or(CommitId::NONE);
-                    commit = moving(key.entity.as_str(), term, counter, base, "timer");
+                    commit = with_event(key.entity.as_str(), term, counter, base, "timer");
                     commit.timers =
                         vec![if flag(1) { TimerChange::Fire(key) } else { TimerChange::Clear(key) }];
                 }
@@ -446,7 +451,7 @@ pub fn make_log(choices: &[Choice]) -> (Vec<LogEntry>, Vec<Outcome>, Model) {
         for m in &mut commit.sent {
             m.key.commit = commit.id;
         }
-        asked_before.extend(commit.requests().cloned());
+        earlier_requests.extend(commit.requests().cloned());
         outcomes.push(model.apply(&commit, entry_term));
         log.push(entry(index, entry_term, &commit));
     }
@@ -505,6 +510,6 @@ fn decorate(commit: &mut Commit, c: &Choice, target: &str, model: &Model) {
         let principal = if flag(11) { "workstation/1" } else { "portal/2" };
         // Some ids are older than the request filter's window.
         let ms = if flag(12) { commit.time_ms } else { commit.time_ms - 3_000_000 };
-        *commit = asked(commit.clone(), request(ms, commit.id.counter, principal, c.pick), "done");
+        *commit = with_request(commit.clone(), request(ms, commit.id.counter, principal, c.pick), "done");
     }
 }

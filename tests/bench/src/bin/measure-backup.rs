@@ -66,7 +66,7 @@ async fn oknoctl(context: &Path, arguments: &[String]) -> (Value, f64) {
     (serde_json::from_slice(&output.stdout).expect("JSON was asked for"), seconds)
 }
 
-fn words(text: &str) -> Vec<String> {
+fn to_args(text: &str) -> Vec<String> {
     text.split(' ').map(str::to_owned).collect()
 }
 
@@ -77,7 +77,7 @@ async fn measure(cases: u64) -> Value {
     cluster.set("backup", "target", target_text.as_str());
     cluster.set("backup", "same_medium", true);
     let context = cluster.file.context.clone();
-    oknoctl(&context, &words(&format!("backup init --target {target_text}"))).await;
+    oknoctl(&context, &to_args(&format!("backup init --target {target_text}"))).await;
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
@@ -100,18 +100,18 @@ async fn measure(cases: u64) -> Value {
         let without = without.stop().await;
         let during = Load::start(&clients, &opened, Some(rate));
         let seconds;
-        (made, seconds) = oknoctl(&context, &words("backup now")).await;
+        (made, seconds) = oknoctl(&context, &to_args("backup now")).await;
         let during = during.stop().await;
-        let waited = (Waited::of(&without), Waited::of(&during));
+        let waited = (Latencies::of(&without), Latencies::of(&during));
         eprintln!("{name} backup in {seconds:.0} s; without {:?}, during {:?}", waited.0, waited.1);
         rounds.push((seconds, made["backup"]["new_bytes"].clone(), waited));
     }
 
     cluster.kill_all();
     let (verified, verify_seconds) =
-        oknoctl(&context, &words(&format!("backup verify --target {target_text}"))).await;
+        oknoctl(&context, &to_args(&format!("backup verify --target {target_text}"))).await;
     let members: Vec<String> = (1..=3).map(|id| format!("{id}=127.0.0.1:{}", 7_000 + id)).collect();
-    let mut restore = words(&format!("restore --from {target_text} --until backup --members"));
+    let mut restore = to_args(&format!("restore --from {target_text} --until backup --members"));
     restore.push(members.join(","));
     restore.push("--backup".into());
     restore.push(made["backup"]["id"].as_str().expect("an id").to_owned());
@@ -239,7 +239,7 @@ impl Load {
 /// How long the writes of a load took, in milliseconds.
 #[derive(Debug)]
 #[allow(dead_code, reason = "printed")]
-struct Waited {
+struct Latencies {
     p50: f64,
     p99: f64,
     worst: f64,
@@ -247,7 +247,7 @@ struct Waited {
     long: BTreeMap<u64, f64>,
 }
 
-impl Waited {
+impl Latencies {
     fn of(writes: &[Write]) -> Self {
         let mut sorted: Vec<f64> = writes.iter().map(|(_, took)| *took).collect();
         sorted.sort_by(f64::total_cmp);

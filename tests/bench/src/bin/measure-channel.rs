@@ -43,13 +43,13 @@ const ASKS: usize = 4;
 /// Bytes of a request's body, and of its answer.
 const BODY: usize = 1_024;
 /// Number of cases that send requests concurrently.
-const ASKING: usize = 32;
+const SENDERS: usize = 32;
 /// Messages per call, which is the maximum allowed.
-const A_CALL: usize = 64;
+const BATCH: usize = 64;
 /// Number of cases polled concurrently, so that sequential polling does not delay seeing the last answers.
-const LOOKING: usize = 8;
+const POLLERS: usize = 8;
 /// Interval between polls of a case.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+const POLL_EVERY: Duration = Duration::from_millis(100);
 /// A timeout far beyond the expected duration.
 const WITHIN: Duration = Duration::from_secs(600);
 
@@ -88,7 +88,7 @@ fn module() -> String {
 
 async fn measure(messages: usize) -> Value {
     let cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let admin = cluster.admin();
     let install =
         proto::InstallModuleRequest { path: "measured.toml".into(), text: module(), ..Default::default() };
@@ -127,59 +127,59 @@ async fn accepted(cluster: &Cluster, visitors: std::ops::Range<u32>) -> Vec<Stri
         officer.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
         case
     });
-    opened.buffer_unordered(ASKING).collect().await
+    opened.buffer_unordered(SENDERS).collect().await
 }
 
 async fn backlog(cluster: &Cluster, workers: &[Desk], cases: &[String]) -> Value {
     let admin = cluster.admin();
     let pause = proto::PauseChannelRequest { channel: CHANNEL.into(), ..Default::default() };
     admin.call(pause).await.expect("paused");
-    let before = figures(cluster, |f| f.live == 0).await;
+    let before = wait_stats(cluster, |f| f.live == 0).await;
     let expected = cases.len() * REQUESTS * ASKS;
     let begun = Instant::now();
     ask_all(cluster, cases).await;
-    figures(cluster, |f| usize::try_from(f.live).is_ok_and(|live| live == expected)).await;
+    wait_stats(cluster, |f| usize::try_from(f.live).is_ok_and(|live| live == expected)).await;
     let asked = begun.elapsed();
 
     let begun = Instant::now();
     let resume = proto::ResumeChannelRequest { channel: CHANNEL.into(), ..Default::default() };
     admin.call(resume).await.expect("resumed");
-    let (worked, answered) = carried(cluster, workers, cases, async || {}).await;
-    let mut told = outcome(cluster, &before, &worked, expected).await;
-    told["asked_per_second"] = rate(expected, asked);
-    told["completed_per_second"] = rate(expected, worked.last.expect("something was done") - begun);
-    told["answered_per_second"] = rate(expected, answered - begun);
-    told
+    let (worked, answered) = run_connectors(cluster, workers, cases, async || {}).await;
+    let mut result = outcome(cluster, &before, &worked, expected).await;
+    result["asked_per_second"] = rate(expected, asked);
+    result["completed_per_second"] = rate(expected, worked.last.expect("something was done") - begun);
+    result["answered_per_second"] = rate(expected, answered - begun);
+    result
 }
 
 async fn flow(cluster: &Cluster, workers: &[Desk], cases: &[String]) -> Value {
-    let before = figures(cluster, |f| f.live == 0).await;
+    let before = wait_stats(cluster, |f| f.live == 0).await;
     let begun = Cell::new(Instant::now());
     let ask = async || {
         begun.set(Instant::now());
         ask_all(cluster, cases).await;
     };
-    let (worked, answered) = carried(cluster, workers, cases, ask).await;
+    let (worked, answered) = run_connectors(cluster, workers, cases, ask).await;
     let expected = cases.len() * REQUESTS * ASKS;
-    let mut told = outcome(cluster, &before, &worked, expected).await;
-    told["answered_per_second"] = rate(expected, answered - begun.get());
-    told
+    let mut result = outcome(cluster, &before, &worked, expected).await;
+    result["answered_per_second"] = rate(expected, answered - begun.get());
+    result
 }
 
 /// Runs the connectors alongside `beside` until every request is answered. Returns their work and the time
 /// when the last answer was seen.
-async fn carried(
+async fn run_connectors(
     cluster: &Cluster,
     workers: &[Desk],
     cases: &[String],
     beside: impl AsyncFnOnce(),
-) -> (Worked, Instant) {
+) -> (WorkDone, Instant) {
     let (officer, over) = (cluster.officer(), Cell::new(false));
     let working = futures::future::join_all(workers.iter().map(|desk| work(desk, &over)));
     let watching = async {
-        let looks = futures::stream::iter(cases)
-            .for_each_concurrent(LOOKING, async |case| drop(all_answered(&officer, case).await));
-        tokio::join!(beside(), looks);
+        let polls = futures::stream::iter(cases)
+            .for_each_concurrent(POLLERS, async |case| drop(all_answered(&officer, case).await));
+        tokio::join!(beside(), polls);
         over.set(true);
         Instant::now()
     };
@@ -187,7 +187,7 @@ async fn carried(
     for case in cases {
         check_answers(&officer, case).await;
     }
-    let mut all = Worked::default();
+    let mut all = WorkDone::default();
     for one in worked {
         all.calls += one.calls;
         all.last = all.last.max(one.last);
@@ -202,11 +202,11 @@ async fn carried(
 async fn outcome(
     cluster: &Cluster,
     before: &proto::ChannelFigures,
-    worked: &Worked,
+    worked: &WorkDone,
     expected: usize,
 ) -> Value {
     assert_eq!(worked.completed.len(), expected, "verdicts that counted");
-    let after = figures(cluster, |f| f.live == 0).await;
+    let after = wait_stats(cluster, |f| f.live == 0).await;
     assert_eq!(
         (after.ended_total - before.ended_total, after.dead),
         (expected as u64, 0),
@@ -228,7 +228,7 @@ fn rate(messages: usize, time: Duration) -> Value {
 async fn ask_all(cluster: &Cluster, cases: &[String]) {
     let officer = cluster.officer();
     futures::stream::iter(cases)
-        .for_each_concurrent(ASKING, async |case| {
+        .for_each_concurrent(SENDERS, async |case| {
             for n in 0..ASKS {
                 let body = || proto::AskBody {
                     subject: "с".into(),
@@ -265,7 +265,7 @@ async fn all_answered(officer: &Desk, case: &str) -> Vec<proto::CaseExchange> {
             return exchanges;
         }
         assert!(Instant::now() < until, "{case}: {answered} answers within {WITHIN:?}");
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_EVERY).await;
     }
 }
 
@@ -287,7 +287,7 @@ async fn check_answers(officer: &Desk, case: &str) {
 
 /// The work done by one connector, or by all of them.
 #[derive(Default)]
-struct Worked {
+struct WorkDone {
     calls: u64,
     /// When the last verdict counted.
     last: Option<Instant>,
@@ -296,8 +296,8 @@ struct Worked {
 }
 
 /// Pulls and completes messages until `over` is set.
-async fn work(desk: &Desk, over: &Cell<bool>) -> Worked {
-    let mut worked = Worked::default();
+async fn work(desk: &Desk, over: &Cell<bool>) -> WorkDone {
+    let mut worked = WorkDone::default();
     let mut held = Vec::new();
     while !over.get() || !held.is_empty() {
         worked.calls += 1;
@@ -305,15 +305,15 @@ async fn work(desk: &Desk, over: &Cell<bool>) -> Worked {
             let pull = proto::PullMessagesRequest {
                 channel: CHANNEL.into(),
                 instance: "m".into(),
-                messages: A_CALL as u32,
+                messages: BATCH as u32,
                 wait_ms: 500,
                 ..Default::default()
             };
             held = desk.call(pull).await.expect("a pull").deliveries;
             continue;
         }
-        let said: Vec<proto::Delivery> = held.drain(..held.len().min(A_CALL)).collect();
-        let verdicts = said.iter().map(|delivery| proto::Verdict {
+        let sent: Vec<proto::Delivery> = held.drain(..held.len().min(BATCH)).collect();
+        let verdicts = sent.iter().map(|delivery| proto::Verdict {
             message_id: delivery.message_id.clone(),
             token: delivery.token.clone(),
             said: Some(proto::verdict::Said::Complete(proto::CompleteMessage {
@@ -325,7 +325,7 @@ async fn work(desk: &Desk, over: &Cell<bool>) -> Worked {
             channel: CHANNEL.into(),
             instance: "m".into(),
             verdicts: verdicts.collect(),
-            take_messages: A_CALL as u32,
+            take_messages: BATCH as u32,
             ..Default::default()
         };
         let settled = desk.call(settle).await.expect("settled");
@@ -338,7 +338,7 @@ async fn work(desk: &Desk, over: &Cell<bool>) -> Worked {
                 }
                 // Retry this verdict in the next call.
                 "CALL_FULL" => {
-                    held.extend(said.iter().filter(|one| one.message_id == result.message_id).cloned());
+                    held.extend(sent.iter().filter(|one| one.message_id == result.message_id).cloned());
                 }
                 // The message was dispatched again, to another connector; the channel's statistics count
                 // this.
@@ -351,13 +351,16 @@ async fn work(desk: &Desk, over: &Cell<bool>) -> Worked {
     worked
 }
 
-async fn figures(cluster: &Cluster, holds: impl Fn(&proto::ChannelFigures) -> bool) -> proto::ChannelFigures {
+async fn wait_stats(
+    cluster: &Cluster,
+    holds: impl Fn(&proto::ChannelFigures) -> bool,
+) -> proto::ChannelFigures {
     let admin = cluster.admin();
     eventually("the channel is so far", WITHIN, async || {
         let request = proto::ShowChannelRequest { channel: CHANNEL.into(), read: None };
-        let shown = admin.call(request).await.map_err(|error| error.to_string())?;
-        let figures = shown.figures.ok_or("no figures")?;
-        if holds(&figures) { Ok(figures) } else { Err(format!("{figures:?}")) }
+        let view = admin.call(request).await.map_err(|error| error.to_string())?;
+        let wait_stats = view.figures.ok_or("no figures")?;
+        if holds(&wait_stats) { Ok(wait_stats) } else { Err(format!("{wait_stats:?}")) }
     })
     .await
 }

@@ -22,7 +22,7 @@ const UPLOADERS: usize = 4;
 /// The time allowed for a restore (R-R7).
 const FOUR_HOURS: Duration = Duration::from_secs(4 * 3_600);
 /// Polling interval. Polling more often would take CPU time from what is measured.
-const ASK_EVERY: Duration = Duration::from_millis(500);
+const POLL_EVERY: Duration = Duration::from_millis(500);
 
 fn main() -> ExitCode {
     let megabytes = match std::env::args().nth(1).map_or(Ok(2_000), |text| text.parse::<u64>()) {
@@ -44,7 +44,7 @@ async fn until(cluster: &Cluster, arguments: &[&str], done: impl Fn(&Value) -> b
         if done(&answer) {
             return Ok(());
         }
-        tokio::time::sleep(ASK_EVERY).await;
+        tokio::time::sleep(POLL_EVERY).await;
         Err(answer)
     })
     .await;
@@ -61,10 +61,10 @@ async fn measure(files: u64) -> Value {
     oknoctl(&cluster, &["backup", "init", "--target", &target]).await.done();
     cluster.start_all();
     cluster.wait_ready().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     cluster.fill().await;
     let begun = Instant::now();
-    let upload = async |number| drop(cluster.paper(number, FILE_BYTES).await);
+    let upload = async |number| drop(cluster.test_file(number, FILE_BYTES).await);
     futures::stream::iter(0..files).for_each_concurrent(UPLOADERS, upload).await;
     let uploaded = begun.elapsed();
     let end = cluster.status(cluster.leader().await).await.expect("it runs").applied_index;

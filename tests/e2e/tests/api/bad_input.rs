@@ -141,8 +141,8 @@ async fn a_wrong_catalogue_is_refused_as_a_whole() {
     file.text = file.text.replace("kind = ", "knid = ");
     let error = admin.load_catalogue(&files).await.unwrap_err();
     assert!(matches!(error, CallError::Refused(_)), "{error}");
-    let told = format!("{error} {:?}", error.problem());
-    assert!(told.contains("fns-inn.toml") && told.contains("knid"), "file and key are named: {told}");
+    let stderr = format!("{error} {:?}", error.problem());
+    assert!(stderr.contains("fns-inn.toml") && stderr.contains("knid"), "file and key are named: {stderr}");
     let after = services().await;
     assert_eq!(after.catalogue_version, before.catalogue_version);
     assert_eq!(after.services, before.services);
@@ -183,7 +183,7 @@ async fn what_cannot_be_is_refused_and_what_is_doubtful_is_told() {
     assert_eq!((person.snils, person.birth_date.as_str()), (people::snils(1), "1980-02-29"));
 
     // A document kind unknown to the service is accepted with a warning.
-    okno_e2e::queue::levelled(&cluster).await;
+    okno_e2e::queue::wait_level(&cluster).await;
     for (kind, known) in [("pasport", false), ("Passport", true), ("other", true)] {
         let document = proto::AddDocumentRequest { kind: kind.into(), ..desk::document(&case, "1") };
         let warnings = officer.call(document).await.unwrap().warnings;
@@ -258,11 +258,11 @@ async fn a_region_s_own_terms_go_back_to_the_shipped_ones_only_when_somebody_say
     assert_eq!(days().await, 3);
 
     let refused = oknoctl(&cluster, &["catalogue", "load"]);
-    let told = String::from_utf8_lossy(&refused.stderr);
-    assert_eq!(refused.status.code(), Some(1), "{told}");
+    let stderr = String::from_utf8_lossy(&refused.stderr);
+    assert_eq!(refused.status.code(), Some(1), "{stderr}");
     assert!(
-        ["service mvd.passport", "execution.days", "--yes"].iter().all(|part| told.contains(part)),
-        "{told}"
+        ["service mvd.passport", "execution.days", "--yes"].iter().all(|part| stderr.contains(part)),
+        "{stderr}"
     );
     assert_eq!(days().await, 3);
     assert!(oknoctl(&cluster, &["catalogue", "load", "--dry-run"]).status.success());
@@ -351,23 +351,30 @@ async fn malformed_settings_are_told_with_line_key_and_what_was_expected() {
     let line_of = |text: &str, key: &str| text.lines().position(|line| line.starts_with(key)).unwrap() + 1;
     let good = std::fs::read_to_string(&cluster.entry(1).settings).unwrap();
 
-    let told = check_config(&cluster, |good| good.replace("worker_threads = 1", "worker_threads = \"many\""));
+    let stderr =
+        check_config(&cluster, |good| good.replace("worker_threads = 1", "worker_threads = \"many\""));
     let line = line_of(&good, "worker_threads");
-    assert!(told.contains(&format!("changed.toml:{line}")) && told.contains("worker_threads"), "{told}");
-    assert!(told.contains("expected"), "{told}");
+    assert!(
+        stderr.contains(&format!("changed.toml:{line}")) && stderr.contains("worker_threads"),
+        "{stderr}"
+    );
+    assert!(stderr.contains("expected"), "{stderr}");
 
-    let told = check_config(&cluster, |good| good.replace("worker_threads = 1", "worker_treads = 1"));
-    assert!(told.contains(&format!("changed.toml:{line}")) && told.contains("worker_treads"), "{told}");
-    assert!(told.contains("expected"), "{told}");
+    let stderr = check_config(&cluster, |good| good.replace("worker_threads = 1", "worker_treads = 1"));
+    assert!(stderr.contains(&format!("changed.toml:{line}")) && stderr.contains("worker_treads"), "{stderr}");
+    assert!(stderr.contains("expected"), "{stderr}");
 
-    let told = check_config(&cluster, |good| good.replace("worker_threads = 1", "worker_threads = 0"));
-    assert!(told.contains(&format!("changed.toml:{line}")) && told.contains("worker_threads"), "{told}");
+    let stderr = check_config(&cluster, |good| good.replace("worker_threads = 1", "worker_threads = 0"));
+    assert!(
+        stderr.contains(&format!("changed.toml:{line}")) && stderr.contains("worker_threads"),
+        "{stderr}"
+    );
 
-    let told = check_config(&cluster, |good| good.replace("[node]", "[node"));
-    assert!(told.contains("changed.toml:"), "{told}");
+    let stderr = check_config(&cluster, |good| good.replace("[node]", "[node"));
+    assert!(stderr.contains("changed.toml:"), "{stderr}");
 
     // A missing file is reported when the node starts.
-    let (status, told) = {
+    let (status, stderr) = {
         let settings = cluster.entry(1).settings.clone();
         let text = good.replace("server.pem", "nowhere.pem");
         std::fs::write(&settings, text).unwrap();
@@ -375,7 +382,7 @@ async fn malformed_settings_are_told_with_line_key_and_what_was_expected() {
         std::fs::write(&settings, &good).unwrap();
         refused
     };
-    assert!(!status.success() && told.contains("nowhere.pem"), "{told}");
+    assert!(!status.success() && stderr.contains("nowhere.pem"), "{stderr}");
 }
 
 /// Copies a directory recursively.
@@ -405,17 +412,20 @@ async fn a_data_directory_of_somebody_else_is_never_served() {
     // The directory belongs to another node.
     cluster.terminate(other).await;
     copy(&cluster.entry(other).data, &data);
-    let (status, told) = cluster.start_refused(follower, REFUSES_WITHIN);
-    assert_eq!(status.code(), Some(1), "{told}");
-    assert!(told.contains(&format!("belongs to node {other}")), "{told}");
+    let (status, stderr) = cluster.start_refused(follower, REFUSES_WITHIN);
+    assert_eq!(status.code(), Some(1), "{stderr}");
+    assert!(stderr.contains(&format!("belongs to node {other}")), "{stderr}");
     std::fs::remove_dir_all(&data).unwrap();
     cluster.start_node(other);
 
     // The directory is empty, but the others know this id. A node never joins by itself.
     std::fs::create_dir(&data).unwrap();
-    let (status, told) = cluster.start_refused(follower, REFUSES_WITHIN);
-    assert_eq!(status.code(), Some(1), "{told}");
-    assert!(told.contains("has no identity") && told.contains("okno init"), "what to do is said: {told}");
+    let (status, stderr) = cluster.start_refused(follower, REFUSES_WITHIN);
+    assert_eq!(status.code(), Some(1), "{stderr}");
+    assert!(
+        stderr.contains("has no identity") && stderr.contains("okno init"),
+        "what to do is said: {stderr}"
+    );
     std::fs::remove_dir(&data).unwrap();
 
     // The directory belongs to a different cluster than the settings name.
@@ -425,9 +435,9 @@ async fn a_data_directory_of_somebody_else_is_never_served() {
     assert_ne!(foreign, good);
     std::fs::rename(&own, &data).unwrap();
     std::fs::write(&settings, foreign).unwrap();
-    let (status, told) = cluster.start_refused(follower, REFUSES_WITHIN);
-    assert_eq!(status.code(), Some(1), "{told}");
-    assert!(told.contains(&format!("belongs to cluster {}", cluster.file.cluster_id)), "{told}");
+    let (status, stderr) = cluster.start_refused(follower, REFUSES_WITHIN);
+    assert_eq!(status.code(), Some(1), "{stderr}");
+    assert!(stderr.contains(&format!("belongs to cluster {}", cluster.file.cluster_id)), "{stderr}");
     std::fs::write(&settings, &good).unwrap();
 
     // A directory initialised again under the same id is a new incarnation, which the others reject.
@@ -477,6 +487,6 @@ async fn init_refuses_a_directory_that_is_not_empty() {
     let cluster = Cluster::prepare(1);
     let output = okno(&init_arguments(&cluster, 1).iter().map(String::as_str).collect::<Vec<_>>());
     assert_eq!(output.status.code(), Some(1));
-    let told = String::from_utf8_lossy(&output.stderr);
-    assert!(told.contains(&*cluster.entry(1).data.to_string_lossy()), "{told}");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(stderr.contains(&*cluster.entry(1).data.to_string_lossy()), "{stderr}");
 }

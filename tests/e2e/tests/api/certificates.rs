@@ -10,7 +10,7 @@ use okno_e2e::{eventually, people};
 use std::time::Duration;
 
 /// Time limit for a node to reload a changed file. Files are both watched and polled.
-const TAKEN_OVER_WITHIN: Duration = Duration::from_secs(30);
+const RELOADED_WITHIN: Duration = Duration::from_secs(30);
 const OFFICER_URI: &str = "okno://dev/operator/lipova";
 
 /// Asserts that every node refuses both reads and writes with this certificate, for the given reason.
@@ -117,7 +117,7 @@ async fn a_revoked_certificate_is_shut_out_under_load() {
     load.progress(50).await;
     clients.revoke(&list, &[4_711], tomorrow());
     // The connection that is open already is closed; no new one comes about, at any node.
-    eventually("the revoked certificate is shut out", TAKEN_OVER_WITHIN, async || {
+    eventually("the revoked certificate is shut out", RELOADED_WITHIN, async || {
         for node in cluster.ids() {
             let own = Desk::connect(&cluster.file, &stolen, [cluster.entry(node)].into_iter());
             if own.once(proto::ListServicesRequest::default()).await.is_ok() {
@@ -175,7 +175,7 @@ async fn certificates_of_nodes_and_clients_are_rotated_under_load() {
     for node in cluster.ids() {
         let address = cluster.entry(node).clients;
         let expected = std::fs::read_to_string(&cluster.entry(node).server.certificate).unwrap();
-        eventually(&format!("node {node} presents its new certificate"), TAKEN_OVER_WITHIN, async || {
+        eventually(&format!("node {node} presents its new certificate"), RELOADED_WITHIN, async || {
             let presented =
                 okno_e2e::pki::presented(&cluster.file, cluster.identity("admin", "dev"), address).await?;
             if presented == okno_e2e::pki::der(&expected) { Ok(()) } else { Err("the old one".to_owned()) }
@@ -204,7 +204,7 @@ async fn a_damaged_certificate_file_keeps_the_old_one_in_force() {
     let good = std::fs::read(list).unwrap();
     std::fs::write(list, &good[..good.len() / 2]).unwrap();
     // The node logs the problem and keeps serving with the old files.
-    eventually("the alarm stands", TAKEN_OVER_WITHIN, async || {
+    eventually("the alarm stands", RELOADED_WITHIN, async || {
         let log = cluster.log(1);
         if log.contains("the old ones stay in force") { Ok(()) } else { Err(()) }
     })
@@ -231,10 +231,10 @@ async fn callers_whose_certificates_end_soon_are_listed_and_raise_an_alarm() {
     let first = found.certificates.first().expect("at least the administrator's");
     assert_eq!((first.caller.as_str(), first.serial.as_str()), ("kiosk/k-ends", "4D"), "the first to end");
     assert!(found.certificates.iter().any(|one| one.caller == "admin/dev"));
-    eventually("the alarm stands on the node that has met it", TAKEN_OVER_WITHIN, async || {
+    eventually("the alarm stands on the node that has met it", RELOADED_WITHIN, async || {
         let alarms = of_node(2).once(proto::ListAlarmsRequest {}).await.map_err(|error| error.to_string())?;
-        let stands = |one: &proto::Alarm| one.kind == "TLS_CLIENTS_CALLERS" && one.node_id == 2;
-        if alarms.alarms.iter().any(stands) { Ok(()) } else { Err(format!("{:?}", alarms.alarms)) }
+        let is_active = |one: &proto::Alarm| one.kind == "TLS_CLIENTS_CALLERS" && one.node_id == 2;
+        if alarms.alarms.iter().any(is_active) { Ok(()) } else { Err(format!("{:?}", alarms.alarms)) }
     })
     .await;
 }

@@ -2,7 +2,7 @@
 //! the examples of `proto/examples` lose and double nothing when the leader is lost.
 
 use okno_client::v1 as proto;
-use okno_drills::harness::station::Player;
+use okno_drills::harness::station::HelperProcess;
 use okno_e2e::cluster::{Cluster, bare};
 use okno_e2e::people::{self, QUIET_OFFICE as OFFICE};
 use std::collections::BTreeMap;
@@ -88,8 +88,8 @@ impl Examples {
         command
     }
 
-    fn start(&self, program: &str, arguments: &[&Path]) -> Player {
-        Player::start(self.command(program, arguments))
+    fn start(&self, program: &str, arguments: &[&Path]) -> HelperProcess {
+        HelperProcess::start(self.command(program, arguments))
     }
 }
 
@@ -111,12 +111,12 @@ fn context(cluster: &Cluster, (kind, id): (&str, &str), first: u64) -> PathBuf {
 }
 
 /// Calls the next visitor to window 1, waits until the board prints the call and returns that line.
-async fn visit(cluster: &Cluster, board: &Player) -> String {
+async fn visit(cluster: &Cluster, board: &HelperProcess) -> String {
     let officer = cluster.officer();
     officer.take_ticket(OFFICE, people::SERVICE).await.expect("given");
     let called = officer.call_next(OFFICE, "1").await.expect("somebody waits");
     let line = format!("{} 1", called.number);
-    board.says(&line, SOON).await;
+    board.wait_line(&line, SOON).await;
     officer.begin(&called, "1").await.expect("is there");
     officer.finish(&called, "1").await.expect("was served");
     line
@@ -138,15 +138,15 @@ async fn the_examples_lose_and_double_nothing_when_the_leader_is_lost() {
     let board = examples.start("board.py", &[&hall, Path::new(OFFICE)]);
     let mut called = vec![visit(&cluster, &board).await];
     let opening = open_cases();
-    opening.says("060 ", SOON).await;
+    opening.wait_line("060 ", SOON).await;
     cluster.kill(leader);
-    opening.says("120 ", SOON).await;
+    opening.wait_line("120 ", SOON).await;
     // Kill the example too, in the middle of a call, and restart it with its saved progress.
     let before = cases_of(&opening);
     opening.kill();
     called.push(visit(&cluster, &board).await);
     let again = open_cases();
-    again.says(&format!("{:03} ", VISITORS - 1), SOON).await;
+    again.wait_line(&format!("{:03} ", VISITORS - 1), SOON).await;
     called.push(visit(&cluster, &board).await);
 
     let opened = cases_of(&again);
@@ -162,8 +162,8 @@ async fn the_examples_lose_and_double_nothing_when_the_leader_is_lost() {
     there.sort();
     assert_eq!(cases_in(&cluster).await, there, "every case of the office is one that was asked for");
 
-    let letter = people::SERVICE_LETTER.to_string();
-    let said: Vec<String> = board.said(&letter).iter().map(|rest| format!("{letter}{rest}")).collect();
+    let letter = people::SERVICE_PREFIX.to_string();
+    let said: Vec<String> = board.lines_with(&letter).iter().map(|rest| format!("{letter}{rest}")).collect();
     assert_eq!(said, called, "each call is said once, in its order");
 }
 
@@ -189,8 +189,8 @@ async fn a_line_that_was_refused_is_opened_once_it_is_corrected() {
 }
 
 /// Parses the example's output into a map from paper form number to case id.
-fn cases_of(program: &Player) -> BTreeMap<String, String> {
-    let pairs = program.said("").into_iter().filter_map(|line| {
+fn cases_of(program: &HelperProcess) -> BTreeMap<String, String> {
+    let pairs = program.lines_with("").into_iter().filter_map(|line| {
         let (paper, case) = line.split_once(' ')?;
         Some((paper.to_owned(), case.to_owned()))
     });
@@ -221,7 +221,7 @@ async fn cases_in(cluster: &Cluster) -> Vec<String> {
 async fn the_example_uploads_a_scan_while_a_node_is_lost() {
     let examples = &*EXAMPLES;
     let mut cluster = Cluster::start(3).await;
-    okno_e2e::queue::levelled(&cluster).await;
+    okno_e2e::queue::wait_level(&cluster).await;
     let (scan, misnamed) = (cluster.scratch().join("скан.png"), cluster.scratch().join("скан.pdf"));
     let grain = |x: u32, y: u32| image::Luma([((x * 7_919 + y).wrapping_pow(3) >> 13) as u8]);
     image::GrayImage::from_fn(800, 600, grain).save(&scan).expect("written");

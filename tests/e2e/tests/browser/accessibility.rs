@@ -10,13 +10,13 @@ use std::collections::{BTreeSet, VecDeque};
 
 use okno_client::v1 as proto;
 
-const KEEPER: &str = "berezina";
+const ADMIN: &str = "berezina";
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn every_page_is_for_everybody() {
     // A second factor would be in the way.
     let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
-    accounts::hire(&cluster, KEEPER, "Березина Анна Примеровна", "administrator").await;
+    accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let desk = cluster.officer();
     let kiosk = cluster.desk("kiosk", "hall-tikhaya");
     for _ in 0..2 {
@@ -39,11 +39,11 @@ async fn every_page_is_for_everybody() {
 
     let home = home(&cluster, 1);
     let browser = officer(&cluster, 1, 1).await;
-    let mut walk = Walk { browser: &browser, home: &home, known: BTreeSet::new(), faults: Vec::new() };
+    let mut walk = Crawler { browser: &browser, home: &home, known: BTreeSet::new(), faults: Vec::new() };
     walk.from(&["/desk", "/reception", "/nowhere"]).await;
     browser.sign_in(&home, people::HEAD).await;
     walk.from(&["/head"]).await;
-    browser.sign_in(&home, KEEPER).await;
+    browser.sign_in(&home, ADMIN).await;
     walk.from(&["/admin/people"]).await;
     walk.from(&["/sign-in", "/device", "/status"]).await;
     browser.enrol(&cluster, &home, "kiosk", "hall-tikhaya").await;
@@ -53,12 +53,12 @@ async fn every_page_is_for_everybody() {
     // Plant a violation to prove that the checker works.
     let script = "document.querySelector('main').append(document.createElement('input'))";
     browser.client.execute(script, Vec::new()).await.expect("a field without a label");
-    assert!(!browser.faults().await.is_empty());
+    assert!(!browser.violations().await.is_empty());
     println!("looked at {} pages", walk.known.len());
     assert!(walk.faults.is_empty(), "{}", walk.faults.join("\n"));
 }
 
-struct Walk<'a> {
+struct Crawler<'a> {
     browser: &'a Browser,
     home: &'a str,
     /// The kinds of pages seen so far; one page of each kind is checked.
@@ -66,16 +66,16 @@ struct Walk<'a> {
     faults: Vec<String>,
 }
 
-impl Walk<'_> {
+impl Crawler<'_> {
     async fn from(&mut self, first: &[&str]) {
         for path in first {
             self.browser.go(&format!("{}{path}", self.home)).await;
-            self.look(path).await;
+            self.crawl(path).await;
         }
     }
 
     /// Checks this page and all pages reachable from it.
-    async fn look(&mut self, path: &str) {
+    async fn crawl(&mut self, path: &str) {
         // Follow only links that open another page and do not print.
         const LINKS: &str = "return [...document.links]
             .filter((link) => link.origin === location.origin && !link.hash && !link.target && !link.search.includes('print'))
@@ -100,7 +100,7 @@ impl Walk<'_> {
                 self.browser.client.back().await.expect("there was a page before");
                 continue;
             }
-            let faults = self.browser.faults().await;
+            let faults = self.browser.violations().await;
             self.faults.extend(faults.into_iter().map(|fault| format!("{path}: {fault}")));
             let links = self.browser.client.execute(LINKS, Vec::new()).await.expect("links");
             let links = serde_json::from_value::<Vec<String>>(links).expect("paths");
@@ -117,6 +117,6 @@ fn kind(path: &str) -> String {
         return "/head/reports/*".to_owned();
     }
     let path = path.split('/').map(|part| if part.len() == 36 { "*" } else { part });
-    let asks = query.split('&').map(|ask| ask.split('=').next().unwrap_or_default());
-    format!("{}?{}", path.collect::<Vec<_>>().join("/"), asks.collect::<Vec<_>>().join("&"))
+    let params = query.split('&').map(|param| param.split('=').next().unwrap_or_default());
+    format!("{}?{}", path.collect::<Vec<_>>().join("/"), params.collect::<Vec<_>>().join("&"))
 }

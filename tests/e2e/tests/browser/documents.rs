@@ -13,7 +13,7 @@ use okno_e2e::{browser::key, queue};
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
     let mut cluster = centre().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let (leader, other) = (cluster.leader().await, cluster.follower().await);
     let (clerk, home) = (officer(&cluster, other, 1).await, home(&cluster, other));
 
@@ -26,7 +26,7 @@ async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
     clerk.count_prints().await;
     clerk.keys(key::F9).await;
     clerk.has_printed(1).await;
-    let receipt = clerk.paper().await;
+    let receipt = clerk.printed_text().await;
     assert!(receipt.contains("Расписка о приёме") && receipt.contains("Образцова Анна"), "{receipt}");
 
     // All the rest is done by two nodes.
@@ -58,7 +58,7 @@ async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
     clerk.count_prints().await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.has_printed(1).await;
-    let issue = clerk.paper().await;
+    let issue = clerk.printed_text().await;
     assert!(issue.contains("бумажный экземпляр электронного документа"), "{issue}");
 
     // The case has retained everything, and a reprint of the receipt equals the original.
@@ -68,13 +68,13 @@ async fn from_scan_to_receipt_to_register_to_result_to_paper_copy() {
     clerk.count_prints().await;
     clerk.click("#prints tbody tr:first-child td.actions a").await;
     clerk.has_printed(1).await;
-    assert_eq!(clerk.paper().await, receipt);
+    assert_eq!(clerk.printed_text().await, receipt);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_is_turned_away_at_the_window_gets_it_in_writing() {
     let cluster = centre().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let clerk = officer(&cluster, 1, 1).await;
     to_the_documents(&clerk, &home(&cluster, 1)).await;
     clerk.press("Дальше: проверка").await;
@@ -89,7 +89,7 @@ async fn who_is_turned_away_at_the_window_gets_it_in_writing() {
     clerk.count_prints().await;
     clerk.keys(key::F9).await;
     clerk.has_printed(1).await;
-    let notice = clerk.paper().await;
+    let notice = clerk.printed_text().await;
     assert!(
         notice.contains("в приёме документов") && notice.contains("Паспорт <b>недействителен</b>"),
         "{notice}"

@@ -33,7 +33,7 @@ async fn centre() -> (Cluster, Rig) {
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    okno_e2e::queue::levelled(&cluster).await;
+    okno_e2e::queue::wait_level(&cluster).await;
     accounts::open(&cluster, people::OFFICER).await;
     (cluster, rig)
 }

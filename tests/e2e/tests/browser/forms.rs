@@ -13,14 +13,14 @@ use okno_e2e::{
 use proto::advance_case_request::Step;
 use serde_json::{Value, json};
 
-const KEEPER: &str = "berezina";
+const ADMIN: &str = "berezina";
 
 /// Runs an action that prints, and returns the printed text. Ends on the page of the printed form.
 async fn printed(browser: &Browser, doing: impl Future<Output = ()>) -> String {
     browser.count_prints().await;
     doing.await;
     browser.has_printed(1).await;
-    browser.paper().await
+    browser.printed_text().await
 }
 
 /// From a case's page, prints a new form by its code, returns to the case and returns the printed text.
@@ -43,19 +43,19 @@ pub async fn print_paper_copy(browser: &Browser) -> String {
     let paper = printed(browser, browser.keys(key::CTRL_ENTER)).await;
     let drawn = "const all = [...document.querySelector('[data-sheet]').contentDocument.images];
         return all.length > 0 && all.every((picture) => picture.naturalWidth > 0)";
-    assert_eq!(ask(browser, drawn).await, json!(true), "its pages were there when it was printed");
-    picture(browser, "paper-copy").await;
+    assert_eq!(eval(browser, drawn).await, json!(true), "its pages were there when it was printed");
+    screenshot(browser, "paper-copy").await;
     browser.click("#back").await;
     browser.see("[name=paper]:checked", "").await;
     paper
 }
 
-async fn ask(browser: &Browser, script: &str) -> Value {
+async fn eval(browser: &Browser, script: &str) -> Value {
     browser.client.execute(script, Vec::new()).await.expect("the page answers")
 }
 
 /// Saves a screenshot if `OKNO_SHOTS` names a folder.
-async fn picture(browser: &Browser, name: &str) {
+async fn screenshot(browser: &Browser, name: &str) {
     let Some(folder) = std::env::var_os("OKNO_SHOTS") else { return };
     let path = std::path::Path::new(&folder).join(format!("forms-{name}.png"));
     std::fs::write(path, browser.client.screenshot().await.expect("a picture")).expect("a folder");
@@ -70,8 +70,8 @@ async fn write_template(browser: &Browser, text: &str) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_region_changes_a_form_and_officers_print() {
     let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
-    queue::levelled(&cluster).await;
-    accounts::hire(&cluster, KEEPER, "Березина Анна Примеровна", "administrator").await;
+    queue::wait_level(&cluster).await;
+    accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let (desk, home, elsewhere) = (cluster.officer(), home(&cluster, 1), home(&cluster, 2));
     let case = channel::accepted_case(&desk, 1).await.expect("a case");
     let page = format!("{home}/cases/{case}");
@@ -79,7 +79,7 @@ async fn a_region_changes_a_form_and_officers_print() {
     let clerk = officer(&cluster, 1, 1).await;
     clerk.go(&format!("{page}/receipt")).await;
     clerk.see("#case-number", "").await;
-    picture(&clerk, "receipt").await;
+    screenshot(&clerk, "receipt").await;
     let first = printed(&clerk, clerk.keys(key::F9)).await;
     assert!(first.contains("Расписка о приёме документов") && !first.contains("Ещё услуга"), "{first}");
     assert!(printed(&clerk, clerk.press("Заявление")).await.contains("Прошу предоставить услугу"));
@@ -88,32 +88,33 @@ async fn a_region_changes_a_form_and_officers_print() {
 
     // This template passes the text check but tries an event handler, an external image and the page's own
     // hooks.
-    let keeper = Browser::open().await;
-    keeper.sign_in(&home, KEEPER).await;
-    keeper.press("Бланки").await;
-    keeper.press("Расписка о приёме").await;
-    keeper.see("#case-number", "100 0000 0018").await;
-    keeper.is_accessible().await;
-    picture(&keeper, "editor").await;
-    write_template(&keeper, "<h1>Своя</h1>\n{{ nmber }}").await;
-    keeper.press("Сохранить новую версию").await;
-    keeper.see("#trouble", "строка 2").await;
-    let icon = ask(&keeper, "return document.querySelector('link[rel=icon]').getAttribute('href')").await;
+    let admin_browser = Browser::open().await;
+    admin_browser.sign_in(&home, ADMIN).await;
+    admin_browser.press("Бланки").await;
+    admin_browser.press("Расписка о приёме").await;
+    admin_browser.see("#case-number", "100 0000 0018").await;
+    admin_browser.is_accessible().await;
+    screenshot(&admin_browser, "editor").await;
+    write_template(&admin_browser, "<h1>Своя</h1>\n{{ nmber }}").await;
+    admin_browser.press("Сохранить новую версию").await;
+    admin_browser.see("#trouble", "строка 2").await;
+    let icon =
+        eval(&admin_browser, "return document.querySelector('link[rel=icon]').getAttribute('href')").await;
     let icon = icon.as_str().expect("a path");
     let own = format!(
         "<style>h1 {{ color: rgb(1, 2, 3) }}</style><h1 data-back=/cases data-after=0>Своя расписка {{{{ code }}}}</h1>\
          <img id=near src='{home}{icon}' onload='top.ran = 1'><img id=far src='{elsewhere}{icon}' onerror='top.ran = 1'>"
     );
-    write_template(&keeper, &own).await;
-    keeper.press("Показать на примере").await;
-    keeper.see("h1", "Своя расписка 123456").await;
-    keeper.fill("note", "Свой заголовок").await;
-    keeper.press("Сохранить новую версию").await;
-    keeper.see("#forms td", "версия 1").await;
+    write_template(&admin_browser, &own).await;
+    admin_browser.press("Показать на примере").await;
+    admin_browser.see("h1", "Своя расписка 123456").await;
+    admin_browser.fill("note", "Свой заголовок").await;
+    admin_browser.press("Сохранить новую версию").await;
+    admin_browser.see("#forms td", "версия 1").await;
 
     clerk.go(&page).await;
     clerk.press("Напечатать новый бланк").await;
-    ask(&clerk, "document.querySelector('#new-print select').value = 'receipt'").await;
+    eval(&clerk, "document.querySelector('#new-print select').value = 'receipt'").await;
     assert!(printed(&clerk, clerk.click("#new-print button")).await.contains("Своя расписка"));
     let facts = "const paper = document.querySelector('[data-sheet]').contentDocument;
         const [near, far] = paper.images;
@@ -130,9 +131,9 @@ async fn a_region_changes_a_form_and_officers_print() {
     clerk.click("#signed-print button").await;
     clerk.see("#prints tbody tr:last-child", "Подписан: again.png").await;
     clerk.is_accessible().await;
-    ask(&clerk, "document.querySelector('#prints').scrollIntoView()").await;
-    picture(&clerk, "case").await;
-    ask(&clerk, "scrollTo(0, 0)").await;
+    eval(&clerk, "document.querySelector('#prints').scrollIntoView()").await;
+    screenshot(&clerk, "case").await;
+    eval(&clerk, "scrollTo(0, 0)").await;
 
     // The result comes as a file, and is handed out on paper.
     add_result(&clerk).await;

@@ -42,10 +42,10 @@ pub async fn hand_over(browser: &Browser) {
     browser.count_prints().await;
     browser.press("Напечатать реестр").await;
     browser.has_printed(1).await;
-    look(browser, "register-sheet").await;
+    check_page(browser, "register-sheet").await;
     browser.click(&format!("main a[href='{register}']")).await;
     browser.fill("taken_by", "Курьеров К. К.").await;
-    look(browser, "register-printed").await;
+    check_page(browser, "register-printed").await;
     browser.keys(key::CTRL_ENTER).await;
     browser.see("#handed", "Курьеров К. К.").await;
 }
@@ -63,7 +63,7 @@ pub async fn check_off(browser: &Browser, number: &str, ready: bool) {
 }
 
 /// Checks the page's accessibility and saves a screenshot if `OKNO_SHOTS` names a folder.
-async fn look(browser: &Browser, name: &str) {
+async fn check_page(browser: &Browser, name: &str) {
     browser.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
         let picture = browser.client.screenshot().await.expect("a picture");
@@ -96,7 +96,7 @@ async fn accepted(desk: &Desk, visitor: u32, kinds: &[&str]) -> (String, String)
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbox_is_answered() {
     let cluster = centre().await;
-    okno_e2e::queue::levelled(&cluster).await;
+    okno_e2e::queue::wait_level(&cluster).await;
     let desk = cluster.officer();
     let complete = ["application", "passport", "title"];
     let mut cases = Vec::new();
@@ -107,18 +107,18 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     let clerk = officer(&cluster, 1, 1).await;
     clerk.press("Передача").await;
     clerk.see("#sets [data-authority=rosreestr]", "неполных: 1").await;
-    look(&clerk, "transfers").await;
+    check_page(&clerk, "transfers").await;
     put_on_a_register(&clerk, first).await;
 
     // Whatever goes wrong, the field is empty for the next number.
-    for (number, words) in
+    for (number, message) in
         [(first, "уже в реестре № 1"), ("4600000000008", "не номер дела"), (short, "комплект неполон")]
     {
         scan(&clerk, number).await;
-        clerk.see("#said", words).await;
+        clerk.see("#said", message).await;
     }
     clerk.see("#offered .lacking", "основание права").await;
-    look(&clerk, "register-open").await;
+    check_page(&clerk, "register-open").await;
     clerk.press("Внести все полные (2)").await;
     clerk.see("#said .good", "Внесено дел: 2").await;
     clerk.fill("reason", "договор <b>донесут</b>").await;
@@ -141,7 +141,7 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     clerk.see(&format!("[data-case='{short}'] .stands"), "Получен отказ").await;
     scan(&clerk, second).await;
     clerk.see("#out", "1").await;
-    look(&clerk, "register-out").await;
+    check_page(&clerk, "register-out").await;
     check_off(&clerk, first, true).await;
     clerk.see("#unfinished", "Таких реестров нет").await;
     assert_eq!(desk.case(&cases[0].0).await.expect("the case").state(), proto::CaseState::ReadyForIssue);
@@ -157,45 +157,45 @@ async fn a_register_is_scanned_together_handed_over_and_checked_off_and_the_inbo
     clerk.see("#lines .stands", "Возвращено в ведомство").await;
     clerk.click("#lines a").await;
     clerk.see("#history", "Реестр № 2: результат возвращён в ведомство").await;
-    look(&clerk, "case-returned").await;
+    check_page(&clerk, "case-returned").await;
 
     let module =
         channel::module(&channel::Policy::default()).replace("kind = \"note\"", "kind = \"document-set\"");
     cluster.admin().call(channel::install(&module)).await.expect("a channel for sets");
     let portal = cluster.desk("portal", "region");
-    let (mended, refused) = (portal.open(5).await.expect("a case"), portal.open(6).await.expect("a case"));
+    let (fixed, refused) = (portal.open(5).await.expect("a case"), portal.open(6).await.expect("a case"));
     let link = |list: &str, case: &str| format!("{list} [href='/cases/{case}']");
     clerk.press("Входящие").await;
-    clerk.click(&link("#due", &mended)).await;
+    clerk.click(&link("#due", &fixed)).await;
     clerk.press("Запросить документы").await;
     clerk.fill("what", "Договор дарения").await;
     clerk.fill("until", "1.1.2020").await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("#application .wrong", "от сегодняшнего").await;
-    look(&clerk, "application").await;
+    check_page(&clerk, "application").await;
     let until = jiff::Zoned::now().date().saturating_add(jiff::Span::new().days(10));
     clerk.fill("until", &until.strftime("%d.%m.%Y").to_string()).await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("#awaited", "ждём до").await;
-    look(&clerk, "inbox").await;
+    check_page(&clerk, "inbox").await;
     clerk.click(&link("#due", &refused)).await;
     clerk.press("Отказать в приёме").await;
     clerk.fill("ground", "Заявление не подписано").await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("h1", "Отказано в приёме").await;
-    look(&clerk, "application-refused").await;
+    check_page(&clerk, "application-refused").await;
     assert_eq!(portal.case(&refused).await.expect("the case").reason, "Заявление не подписано");
-    add(&portal, &mended, "title").await;
+    add(&portal, &fixed, "title").await;
     clerk.go(&format!("{}/inbox", home(&cluster, 1))).await;
     clerk.see("#due", "документы пришли").await;
-    clerk.click(&link("#due", &mended)).await;
+    clerk.click(&link("#due", &fixed)).await;
     clerk.press("Принять документы").await;
     clerk.see("#set .lacking", "Заявление").await;
     clerk.press("Отправить в электронном виде").await;
     clerk.fill("excuse", "Заполнено на портале").await;
-    look(&clerk, "set").await;
+    check_page(&clerk, "set").await;
     clerk.keys(key::ENTER).await;
     clerk.see("#set", "ждём подтверждения").await;
-    let case = portal.case(&mended).await.expect("the case");
+    let case = portal.case(&fixed).await.expect("the case");
     assert_eq!((case.state(), case.office.as_str()), (proto::CaseState::Accepted, people::QUIET_OFFICE));
 }

@@ -15,7 +15,7 @@ async fn one_visitor_gets_one_ticket() {
     hall.double_click(ANOTHER_QUESTION).await;
     hall.see(".slip .ticket", "001").await;
     hall.has_printed(1).await;
-    let paper = hall.paper().await;
+    let paper = hall.printed_text().await;
     assert!(
         paper.contains("001") && !paper.contains("Готово"),
         "the ticket's sheet, not the screen: {paper}"

@@ -10,7 +10,7 @@ use okno_e2e::{
 
 /// Checks the page's accessibility and saves a screenshot of the element `css` if `OKNO_SHOTS` names a
 /// folder.
-async fn look(clerk: &Browser, name: &str, css: &str) {
+async fn check_page(clerk: &Browser, name: &str, css: &str) {
     clerk.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
         let script = "document.querySelector(arguments[0]).scrollIntoView({ block: 'center' })";
@@ -22,8 +22,8 @@ async fn look(clerk: &Browser, name: &str, css: &str) {
 }
 
 /// Loads the case's page anew until its notices show this.
-async fn shows(clerk: &Browser, css: &str, words: &str) {
-    eventually(words, 3 * SOON, async || {
+async fn shows(clerk: &Browser, css: &str, expected: &str) {
+    eventually(expected, 3 * SOON, async || {
         clerk.client.refresh().await.expect("the page");
         clerk.see("#told", "").await;
         let script =
@@ -34,7 +34,7 @@ async fn shows(clerk: &Browser, css: &str, words: &str) {
             .await
             .expect("text")
             .to_string();
-        if found.contains(words) { Ok(()) } else { Err(found) }
+        if found.contains(expected) { Ok(()) } else { Err(found) }
     })
     .await;
 }
@@ -71,7 +71,7 @@ async fn the_choice_is_taken_at_the_reception_and_fates_stand_in_the_case() {
     // No option is preselected, and Enter still accepts the documents.
     clerk.see("#accept button:focus", "Принять документы").await;
     clerk.see_not("#notify :checked").await;
-    look(&clerk, "reception", "#notify").await;
+    check_page(&clerk, "reception", "#notify").await;
     clerk.press("СМС на номер").await;
     clerk.press("Письма на адрес anna@example.test").await;
     clerk.keys(key::CTRL_ENTER).await;
@@ -84,7 +84,7 @@ async fn the_choice_is_taken_at_the_reception_and_fates_stand_in_the_case() {
     clerk.see("#told .detail", "<img src=x>").await;
     clerk.click("#told [data-way=mail] summary").await;
     clerk.see("#told .said", "Образцова Анна").await;
-    assert!(region.exim.letters(1).await[0].read("Subject").contains(&number));
+    assert!(region.exim.emails(1).await[0].read("Subject").contains(&number));
 
     // The number was wrong. A landline is rejected next to the field; the correct number receives the case's
     // current status.
@@ -93,7 +93,7 @@ async fn the_choice_is_taken_at_the_reception_and_fates_stand_in_the_case() {
     clerk.fill("phone", "8 3842 00-00-00").await;
     clerk.press("Сохранить выбор").await;
     clerk.see("#told .wrong", "мобильный номер").await;
-    look(&clerk, "case", "#told").await;
+    check_page(&clerk, "case", "#told").await;
     clerk.fill("phone", "8 900 000-00-02").await;
     clerk.press("Присылать письма").await;
     clerk.press("Сохранить выбор").await;

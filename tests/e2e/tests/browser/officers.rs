@@ -45,7 +45,7 @@ async fn a_dead_computer_is_noticed_and_its_officer_goes_on_at_another() {
     two.see("#q-hint", "Enter").await;
     two.keys(key::ENTER).await;
     two.fill("last_name", "Примеров").await;
-    kept(&cluster.officer(), &second).await;
+    wait_for_draft(&cluster.officer(), &second).await;
     drop(two);
     let died = Instant::now();
     // At another computer the head looks what is going on.
@@ -68,7 +68,7 @@ async fn a_dead_computer_is_noticed_and_its_officer_goes_on_at_another() {
 }
 
 /// Waits until what is typed for a visitor has arrived in the cluster.
-async fn kept(desk: &okno_e2e::desk::Desk, number: &str) {
+async fn wait_for_draft(desk: &okno_e2e::desk::Desk, number: &str) {
     let tickets = desk.tickets(people::QUIET_OFFICE).await.expect("tickets are listed");
     let ticket = tickets.iter().find(|ticket| ticket.number == number).expect("a ticket of today");
     let request = proto::GetDraftRequest {

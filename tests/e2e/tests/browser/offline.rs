@@ -3,7 +3,7 @@
 
 use super::{
     home,
-    pictures::{Part, keep},
+    pictures::{Crop, save_picture},
     scans::scan_in_reception,
 };
 use okno_client::v1::{self as proto, AccountKind, advance_case_request::Step};
@@ -13,14 +13,14 @@ use okno_e2e::{
     cluster::{Cluster, shipped_catalogue},
     desk, eventually,
     members::oknoctl,
-    office::{self, Account, Machine, Setup, Time, WITHIN},
+    office::{self, Account, OfficeServer, Setup, Time, WITHIN},
     people, rig,
 };
 use serde_json::{Value, json};
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
-const KEEPER: &str = "berezina";
+const ADMIN: &str = "berezina";
 const TWO_HOURS: Duration = Duration::from_secs(2 * 3_600);
 /// The promised longest wait for a receipt. `BUSY` allows for running three browsers and four servers on two
 /// cores.
@@ -28,7 +28,7 @@ const WAIT_MAX: Duration = Duration::from_secs(3);
 const BUSY: Duration = Duration::from_secs(3);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Trouble {
+enum Failure {
     /// Connections are reset.
     Cut,
     /// Packets are dropped silently.
@@ -43,7 +43,7 @@ enum Trouble {
 struct Scene {
     cluster: Cluster,
     time: Time,
-    machine: Machine,
+    server: OfficeServer,
     backups: String,
     officer: Account,
     /// The clerk's browser, which uses the office server's pages.
@@ -56,26 +56,26 @@ struct Scene {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reception_goes_on_when_the_link_is_cut_or_silent() {
     let mut scene = Scene::set().await;
-    let case = scene.play(Trouble::Cut).await;
+    let case = scene.play(Failure::Cut).await;
     scene.task(&case).await;
     // This scene hands out the result of the first scene's case.
-    scene.play(Trouble::Silence).await;
+    scene.play(Failure::Silence).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reception_goes_on_while_the_link_flaps() {
-    Scene::set().await.play(Trouble::Flapping).await;
+    Scene::set().await.play(Failure::Flapping).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reception_is_synced_although_the_leader_is_lost_in_the_sync() {
-    Scene::set().await.play(Trouble::LeaderLostInTheSync).await;
+    Scene::set().await.play(Failure::LeaderLostInTheSync).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_reception_is_synced_beside_a_restored_node_and_the_server_is_then_replaced() {
     let mut scene = Scene::set().await;
-    scene.play(Trouble::NodeRestored).await;
+    scene.play(Failure::NodeRestored).await;
     scene.given_up().await;
 }
 
@@ -104,15 +104,15 @@ impl Scene {
 
         let officer = office::account_with_factor(&cluster, people::OFFICER).await;
         office::account(&cluster, AccountKind::Operator, people::HEAD).await;
-        accounts::hire(&cluster, KEEPER, "Березина Анна Примеровна", "administrator").await;
+        accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
         let (namespace, clock) = (office::namespaces_here(), Some(time.clone()));
         let setup = Setup { namespace, time: clock, second_factor: true, ..Setup::default() };
-        let machine = Machine::start(&cluster, setup).await;
+        let server = OfficeServer::start(&cluster, setup).await;
         let (clerk, kiosk, board) = (Browser::open().await, Browser::open().await, Browser::open().await);
-        kiosk.enrol(&cluster, &machine.pages, "kiosk", "hall-tikhaya").await;
+        kiosk.enrol(&cluster, &server.pages, "kiosk", "hall-tikhaya").await;
         kiosk.count_prints().await;
-        board.enrol(&cluster, &machine.pages, "board", "board-tikhaya").await;
-        board.go(&format!("{}/board?office={}", machine.pages, people::QUIET_OFFICE)).await;
+        board.enrol(&cluster, &server.pages, "board", "board-tikhaya").await;
+        board.go(&format!("{}/board?office={}", server.pages, people::QUIET_OFFICE)).await;
         // Headless browsers have no voice; every call begins with a chime of two tones.
         let count = "window.tones = 0; OscillatorNode.prototype.start = function () {
             window.tones += 1; setTimeout(() => this.onended?.()); }; OscillatorNode.prototype.stop = () => {}";
@@ -122,9 +122,9 @@ impl Scene {
         board.client.execute("document.getElementById('sound').click()", Vec::new()).await.expect("a page");
         board.see_not("#sound").await;
 
-        let scene = Self { cluster, time, machine, backups, officer, clerk, kiosk, board, visitors: 0 };
-        scene.sign_in(&scene.machine.pages).await;
-        scene.clerk.enrol(&scene.cluster, &scene.machine.pages, "workstation", "ws-tikhaya-1").await;
+        let scene = Self { cluster, time, server, backups, officer, clerk, kiosk, board, visitors: 0 };
+        scene.sign_in(&scene.server.pages).await;
+        scene.clerk.enrol(&scene.cluster, &scene.server.pages, "workstation", "ws-tikhaya-1").await;
         scene.clerk.see("#strip .window", "1").await;
         scene.clerk.keys(key::F8).await;
         scene
@@ -155,13 +155,13 @@ impl Scene {
     }
 
     /// Plays the scene with one failure and returns the case number.
-    async fn play(&mut self, trouble: Trouble) -> String {
+    async fn play(&mut self, failure: Failure) -> String {
         let ticket = self.call().await;
         let clerk = &self.clerk;
         clerk.see("#strip .ticket[data-state=called]", &ticket).await;
         clerk.keys(key::F8).await;
         clerk.see("#strip .ticket[data-state=in-service]", &ticket).await;
-        clerk.go(&format!("{}/reception", self.machine.pages)).await;
+        clerk.go(&format!("{}/reception", self.server.pages)).await;
         clerk.click("main [name=q]").await;
         clerk.keys("регистрация прав").await;
         clerk.press("Государственная регистрация прав").await;
@@ -170,7 +170,7 @@ impl Scene {
         clerk.fill("first_name", "Анна").await;
         clerk.keys(key::CTRL_ENTER).await;
         clerk.see("#documents", "Заявление").await;
-        if trouble == Trouble::Silence {
+        if failure == Failure::Silence {
             // The scan reaches the cluster, but the case that refers to it is created offline.
             scan_in_reception(clerk, &["page.jpg"], "1 страница").await;
         }
@@ -178,26 +178,26 @@ impl Scene {
         clerk.see("#accept button", "Принять документы").await;
 
         // The link breaks just as she double-clicks the last button.
-        self.machine.settled().await;
-        if trouble == Trouble::Cut {
-            self.machine.line.cut()
+        self.server.settled().await;
+        if failure == Failure::Cut {
+            self.server.link.cut()
         } else {
-            self.machine.line.silence()
+            self.server.link.silence()
         }
         let (broken, from) = (Instant::now(), seconds(desk::now().into()));
         clerk.double_click("#accept button").await;
         clerk.see("#case-number", "").await;
         let (waited, until) = (broken.elapsed(), seconds(desk::now().into()));
-        println!("{trouble:?}: from the broken line to the receipt {waited:?}");
-        assert!(waited < WAIT_MAX + BUSY, "{trouble:?}: {waited:?}");
+        println!("{failure:?}: from the broken line to the receipt {waited:?}");
+        assert!(waited < WAIT_MAX + BUSY, "{failure:?}: {waited:?}");
         let number = clerk.text("#case-number").await;
         clerk.see("#line [data-line=alone]", "Работаем без связи с ").await;
         clerk.see("#line [data-line=alone]", " отправки: ").await;
-        if trouble == Trouble::Cut {
-            self.what_waits(&number).await;
+        if failure == Failure::Cut {
+            self.check_unavailable(&number).await;
             self.offer_the_service(false).await;
-        } else if trouble == Trouble::Silence {
-            self.what_works().await;
+        } else if failure == Failure::Silence {
+            self.check_available().await;
         }
         clerk.click("#strip [data-key=F10]").await;
         clerk.see("#strip [data-key=F2]", "").await;
@@ -205,10 +205,10 @@ impl Scene {
         // Two hours later she signs in again and calls a visitor, who has not yet arrived when the link is
         // restored.
         self.time.forward(TWO_HOURS);
-        self.sign_in(&self.machine.pages).await;
+        self.sign_in(&self.server.pages).await;
         let next = self.call().await;
-        self.line_is_back(trouble).await;
-        self.machine.settled().await;
+        self.restore_link(failure).await;
+        self.server.settled().await;
         let (clerk, board) = (&self.clerk, &self.board);
         clerk.see_not("#line [data-line]:not([data-line=tasks])").await;
         clerk.see("#line-said", "восстановлена").await;
@@ -217,7 +217,7 @@ impl Scene {
         board.see(".calls li:not(.called) .ticket", &next).await;
         board.see_not("#offline").await;
         let tones = board.client.execute("return window.tones", Vec::new()).await.expect("a page");
-        assert_eq!(tones, json!(2 * self.visitors), "{trouble:?}: everybody is called aloud once");
+        assert_eq!(tones, json!(2 * self.visitors), "{failure:?}: everybody is called aloud once");
         clerk.click("#strip [data-key=F10]").await;
         clerk.see("#strip [data-key=F2]", "").await;
 
@@ -226,22 +226,22 @@ impl Scene {
         let list = proto::ListCasesRequest { filter: Some(proto::CaseFilter { by }), ..Default::default() };
         let found = self.cluster.officer().call(list).await.expect("listed").cases;
         let numbers: Vec<&str> = found.iter().map(|case| case.number.as_str()).collect();
-        assert_eq!(numbers, [number.replace(|letter: char| !letter.is_ascii_digit(), "")], "{trouble:?}");
+        assert_eq!(numbers, [number.replace(|letter: char| !letter.is_ascii_digit(), "")], "{failure:?}");
         let case = self.cluster.officer().case(&found[0].case_id).await.expect("read");
-        assert_eq!(case.interagency_requests.len(), usize::from(trouble == Trouble::Silence));
+        assert_eq!(case.interagency_requests.len(), usize::from(failure == Failure::Silence));
         let accepted = seconds(case.steps[0].time.expect("a step has its time"));
         assert!(
             (from - 2..=until + 2).contains(&accepted),
-            "{trouble:?}: {accepted} is not from {from} to {until}"
+            "{failure:?}: {accepted} is not from {from} to {until}"
         );
         number
     }
 
     /// Checks that features that need the link say so, and break nothing else.
-    async fn what_waits(&self, number: &str) {
+    async fn check_unavailable(&self, number: &str) {
         let clerk = &self.clerk;
         clerk.is_accessible().await;
-        keep(clerk, "alone", Part { left: 0, top: 0, width: 1280, height: 286 }).await;
+        save_picture(clerk, "alone", Crop { left: 0, top: 0, width: 1280, height: 286 }).await;
         clerk.press("Открыть дело").await;
         clerk.see("h1", number).await;
         clerk.see("#history .waits", "неполная").await;
@@ -258,7 +258,7 @@ impl Scene {
     }
 
     /// A request to an authority is recorded, and the first visitor gets her result.
-    async fn what_works(&self) {
+    async fn check_available(&self) {
         let clerk = &self.clerk;
         clerk.press("Открыть дело").await;
         clerk.see(".glance", "1 страница").await;
@@ -269,7 +269,7 @@ impl Scene {
         clerk.see("#ask-1", "уйдёт, когда появится связь").await;
         clerk.is_accessible().await;
 
-        clerk.go(&format!("{}/cases?find=0000000001", self.machine.pages)).await;
+        clerk.go(&format!("{}/cases?find=0000000001", self.server.pages)).await;
         clerk.click("#found tbody a").await;
         for (step, state) in [
             ("Передать в ведомство", "В ведомстве"),
@@ -295,29 +295,29 @@ impl Scene {
         self.cluster.admin().load_catalogue(&files).await.expect("loaded");
     }
 
-    async fn line_is_back(&mut self, trouble: Trouble) {
-        let (cluster, machine) = (&mut self.cluster, &self.machine);
-        match trouble {
-            Trouble::Cut | Trouble::Silence => machine.line.mend(),
-            Trouble::Flapping => {
+    async fn restore_link(&mut self, failure: Failure) {
+        let (cluster, server) = (&mut self.cluster, &self.server);
+        match failure {
+            Failure::Cut | Failure::Silence => server.link.restore(),
+            Failure::Flapping => {
                 for _ in 0..2 {
-                    machine.line.mend();
+                    server.link.restore();
                     sleep(Duration::from_secs(5)).await;
-                    machine.line.silence();
+                    server.link.silence();
                     // She goes on with her pages meanwhile.
-                    let looks = async {
+                    let browsing = async {
                         self.clerk.press("Дела").await;
                         self.clerk.see("#mine td", "Образцова").await;
                         self.clerk.press("Приём").await;
                         self.clerk.see("#line [data-line=alone]", "").await;
                     };
-                    tokio::join!(looks, sleep(Duration::from_secs(5)));
+                    tokio::join!(browsing, sleep(Duration::from_secs(5)));
                 }
-                machine.line.mend();
+                server.link.restore();
             }
-            Trouble::LeaderLostInTheSync => {
+            Failure::LeaderLostInTheSync => {
                 // Create more offline actions than fit in one sync request.
-                let officer = machine.sign_in(&self.officer).await.expect("signed in");
+                let officer = server.sign_in(&self.officer).await.expect("signed in");
                 for visitor in 100..120 {
                     let case = officer.open(visitor).await.expect("opened");
                     for reference in ["1", "2", "3"] {
@@ -325,18 +325,18 @@ impl Scene {
                     }
                     officer.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
                 }
-                let (leader, before) = (cluster.leader().await, machine.told(cluster).await);
-                machine.line.narrow(256, Duration::from_millis(20));
-                machine.line.mend();
-                machine.tells_beyond(cluster, before).await;
+                let (leader, before) = (cluster.leader().await, server.synced(cluster).await);
+                server.link.narrow(256, Duration::from_millis(20));
+                server.link.restore();
+                server.wait_synced(cluster, before).await;
                 cluster.kill(leader);
-                assert_ne!(machine.status().await.expect("it answers").state, "linked", "the sync was over");
-                machine.settled().await;
-                machine.line.narrow(0, Duration::ZERO);
+                assert_ne!(server.status().await.expect("it answers").state, "linked", "the sync was over");
+                server.settled().await;
+                server.link.narrow(0, Duration::ZERO);
                 cluster.start_node(leader);
                 cluster.wait_ready().await;
             }
-            Trouble::NodeRestored => {
+            Failure::NodeRestored => {
                 eventually("the backup that a new cluster makes by itself", WITHIN, async || {
                     let listed =
                         oknoctl(cluster, &["backup", "list", "--target", &self.backups]).await.result()?;
@@ -365,7 +365,7 @@ impl Scene {
                 cluster.set_of(3, "cluster", "id", id.as_str());
                 cluster.start_node(3);
                 eventually("the restored node", WITHIN, async || cluster.status(3).await).await;
-                machine.line.mend();
+                server.link.restore();
             }
         }
     }
@@ -400,7 +400,7 @@ impl Scene {
     /// invites a replacement.
     async fn given_up(&self) {
         let (centre, pages) = (Browser::open().await, home(&self.cluster, 1));
-        self.machine.line.silence();
+        self.server.link.silence();
         centre.sign_in(&pages, people::HEAD).await;
         centre.press("Если сервер неисправен").await;
         centre.see("#machine-state", "без связи с").await;
@@ -408,12 +408,12 @@ impl Scene {
         centre.is_accessible().await;
         centre.press("Да, отключить").await;
         centre.see("#machine-state", "отключён").await;
-        self.machine.line.mend();
+        self.server.link.restore();
         self.clerk.see("#line [data-line=stopped]", "отключён от системы").await;
-        self.kiosk.go(&format!("{}/kiosk", self.machine.pages)).await;
+        self.kiosk.go(&format!("{}/kiosk", self.server.pages)).await;
         self.kiosk.see("main", "подойдите к сотруднику").await;
 
-        centre.sign_in(&pages, KEEPER).await;
+        centre.sign_in(&pages, ADMIN).await;
         centre.press("Серверы офисов").await;
         centre.press("Тихая улица").await;
         centre.press("Принять его дела и записи").await;
@@ -425,7 +425,7 @@ impl Scene {
         centre.see("#secret", "").await;
         centre.is_accessible().await;
         let mut next =
-            Machine::prepare(&self.cluster, Setup { time: Some(self.time.clone()), ..Setup::default() })
+            OfficeServer::prepare(&self.cluster, Setup { time: Some(self.time.clone()), ..Setup::default() })
                 .await;
         next.join(&centre.text("#secret").await).await.expect("the code on the page is good");
     }

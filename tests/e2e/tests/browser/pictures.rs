@@ -16,7 +16,7 @@ const BYTES_MAX: usize = 80_000;
 type Colour = [u8; 3];
 
 /// A part of what the browser shows, in pixels.
-pub struct Part {
+pub struct Crop {
     pub left: usize,
     pub top: usize,
     pub width: usize,
@@ -25,7 +25,7 @@ pub struct Part {
 
 /// Saves a part of the page as the manual's picture `name` if `UPDATE_GOLDENFILES` is set; otherwise checks
 /// that the picture exists.
-pub async fn keep(browser: &Browser, name: &str, part: Part) {
+pub async fn save_picture(browser: &Browser, name: &str, part: Crop) {
     let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../../docs/pictures/{name}.png"));
     if std::env::var_os("UPDATE_GOLDENFILES").is_none() {
         assert!(path.is_file(), "{} is missing: run with UPDATE_GOLDENFILES=1", path.display());
@@ -84,7 +84,7 @@ fn read(file: &[u8]) -> (usize, Vec<Colour>) {
                 1 => left,
                 2 => up,
                 3 => u8::midpoint(left, up),
-                _ => nearest_neighbour(left, up, corner),
+                _ => paeth(left, up, corner),
             };
             row[place] = row[place].wrapping_add(guess);
         }
@@ -95,10 +95,10 @@ fn read(file: &[u8]) -> (usize, Vec<Colour>) {
 }
 
 /// The predictor of Paeth.
-fn nearest_neighbour(left: u8, up: u8, corner: u8) -> u8 {
+fn paeth(left: u8, up: u8, corner: u8) -> u8 {
     let guess = i16::from(left) + i16::from(up) - i16::from(corner);
-    let far = |one: &u8| (guess - i16::from(*one)).abs();
-    [left, up, corner].into_iter().min_by_key(far).expect("three")
+    let distance = |one: &u8| (guess - i16::from(*one)).abs();
+    [left, up, corner].into_iter().min_by_key(distance).expect("three")
 }
 
 /// A PNG file whose palette has the most frequent colours; the others become the nearest of these.
@@ -108,10 +108,10 @@ fn write(rows: &[&[Colour]]) -> Vec<u8> {
     let mut palette: Vec<Colour> = counts.keys().copied().collect();
     palette.sort_by_key(|colour| std::cmp::Reverse(counts[colour]));
     palette.truncate(COLOURS_MAX);
-    let far = |one: &Colour, other: &Colour| -> u32 {
+    let distance = |one: &Colour, other: &Colour| -> u32 {
         one.iter().zip(other).map(|(one, other)| u32::from(one.abs_diff(*other)).pow(2)).sum()
     };
-    let place = |colour: &Colour| (0..).zip(&palette).min_by_key(|(_, known)| far(known, colour));
+    let place = |colour: &Colour| (0..).zip(&palette).min_by_key(|(_, known)| distance(known, colour));
     let places: BTreeMap<Colour, u8> =
         counts.keys().map(|colour| (*colour, place(colour).expect("a palette").0)).collect();
 

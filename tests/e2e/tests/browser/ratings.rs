@@ -5,13 +5,13 @@ use okno_client::v1 as proto;
 use okno_e2e::{
     browser::{Browser, key},
     channel, eventually, people, queue,
-    receipts::{issued, mark, mark_rules},
+    receipts::{issued, rating, rating_rules},
 };
 use std::time::Duration;
 
 /// Checks that the page passes `axe-core` and needs no horizontal scrolling. Saves a screenshot if
 /// `OKNO_PICTURES` names a folder.
-async fn look(browser: &Browser, name: &str) {
+async fn check_page(browser: &Browser, name: &str) {
     if let Some(folder) = std::env::var_os("OKNO_PICTURES") {
         let picture = browser.client.screenshot().await.expect("a picture");
         std::fs::write(std::path::Path::new(&folder).join(format!("{name}.png")), picture).expect("written");
@@ -27,9 +27,9 @@ async fn scan(kiosk: &Browser, number: &str) {
     kiosk.keys(key::ENTER).await;
 }
 
-async fn rate(browser: &Browser, marks: [u32; 5]) {
+async fn rate(browser: &Browser, ratings: [u32; 5]) {
     browser.see(".rating", "").await;
-    for (name, mark) in ["time", "queue", "staff", "comfort", "information"].into_iter().zip(marks) {
+    for (name, mark) in ["time", "queue", "staff", "comfort", "information"].into_iter().zip(ratings) {
         browser.click(&format!("label:has([name={name}][value='{mark}'])")).await;
     }
 }
@@ -37,30 +37,30 @@ async fn rate(browser: &Browser, marks: [u32; 5]) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn visitors_rate_and_the_head_reads_the_sum() {
     let cluster = centre().await;
-    queue::levelled(&cluster).await;
-    cluster.admin().call(mark_rules()).await.expect("good rules");
+    queue::wait_level(&cluster).await;
+    cluster.admin().call(rating_rules()).await.expect("good rules");
     let (officer, home) = (cluster.officer(), home(&cluster, 1));
     let (first, second, third) = tokio::join!(issued(&officer, 1), issued(&officer, 2), issued(&officer, 3));
 
     let hall = Browser::open().await;
     hall.enrol(&cluster, &home, "kiosk", "hall-tikhaya").await;
     hall.see("a[href='/kiosk/mark']", "Оценить услугу").await;
-    look(&hall, "kiosk").await;
+    check_page(&hall, "kiosk").await;
     hall.click("a[href='/kiosk/mark']").await;
     hall.see("#number", "").await;
     hall.click("[data-type='7']").await;
     hall.click(".done").await;
     hall.see("#trouble", "Дела с таким номером нет").await;
-    look(&hall, "kiosk-number").await;
+    check_page(&hall, "kiosk-number").await;
     scan(&hall, &first.number).await;
     rate(&hall, [5, 4, 3, 2, 1]).await;
-    look(&hall, "kiosk-questions").await;
+    check_page(&hall, "kiosk-questions").await;
     hall.press("Дальше").await;
     hall.see("#phone", "").await;
     hall.click("[data-type='9']").await;
     hall.click(".done").await;
     hall.see("#trouble", "мобильный номер").await;
-    look(&hall, "kiosk-phone").await;
+    check_page(&hall, "kiosk-phone").await;
     hall.press("Отправить оценку без телефона").await;
     hall.see("h1", "Спасибо").await;
     hall.go(&format!("{home}/kiosk/mark")).await;
@@ -76,7 +76,7 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     phone.keys(key::ENTER).await;
     rate(&phone, [4, 4, 5, 5, 3]).await;
     phone.fill("phone", "8 900 000-00-01").await;
-    look(&phone, "link").await;
+    check_page(&phone, "link").await;
     phone.press("Отправить оценку").await;
     phone.see("h1", "Спасибо").await;
 
@@ -96,16 +96,16 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     cluster.desk_at(1, "kiosk", "hall-tikhaya").tickets(people::QUIET_OFFICE).await.expect("node 1 has it");
     phone.go(&format!("{home}/public")).await;
     phone.see("[data-office=tikhaya] .waits", "В очереди: 1").await;
-    look(&phone, "offices").await;
+    check_page(&phone, "offices").await;
     phone.press("Услуги").await;
     phone.see("#services", "рабочих").await;
-    look(&phone, "services").await;
+    check_page(&phone, "services").await;
     phone.click(&format!("a[href$='{}']", people::SERVICE)).await;
     phone.see("h2", "Возьмите с собой").await;
-    look(&phone, "service").await;
+    check_page(&phone, "service").await;
     phone.press("Цифры").await;
     phone.see("[data-figure=accepted]", "").await;
-    look(&phone, "numbers").await;
+    check_page(&phone, "numbers").await;
 
     // Signed-in staff cannot rate a case, even with its receipt.
     phone.sign_in(&home, people::HEAD).await;
@@ -115,12 +115,12 @@ async fn visitors_rate_and_the_head_reads_the_sum() {
     phone.see("#trouble", "С рабочего места оценку поставить нельзя").await;
     phone.go(&format!("{home}/head/marks")).await;
     phone.see(".note", "меньше трёх дел").await;
-    cluster.desk("kiosk", "hall-tikhaya").call(mark(&third, [5; 5], "")).await.expect("the third mark");
+    cluster.desk("kiosk", "hall-tikhaya").call(rating(&third, [5; 5], "")).await.expect("the third mark");
     phone.client.set_window_size(1280, 1024).await.expect("a desk's screen");
     phone.go(&format!("{home}/head/marks")).await;
     phone.see("#criteria tbody tr:first-child", "4,67").await;
     phone.see("#criteria tbody tr:last-child", "3,00").await;
-    look(&phone, "summary").await;
+    check_page(&phone, "summary").await;
 
     // The case's page lists a call to the applicant with its number, time and status.
     let admin = cluster.admin();

@@ -9,12 +9,12 @@ use okno_e2e::{
     people, queue,
 };
 
-const KEEPER: &str = "berezina";
+const ADMIN: &str = "berezina";
 const MARKUP: &str = "<IMG src=x onerror=alert(1)>";
 const GUIDE: &str = "# Проверить: При приёме\n- Пришли все стороны сделки\n- Нет подчисток\n# Вопрос: Когда платить пошлину?\nДо подачи заявления.";
 
 /// Checks the page's accessibility and saves a screenshot if `OKNO_SHOTS` names a folder.
-async fn look(browser: &Browser, name: &str) {
+async fn check_page(browser: &Browser, name: &str) {
     browser.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
         let picture = browser.client.screenshot().await.expect("a picture");
@@ -36,10 +36,10 @@ async fn choose(browser: &Browser, select: &str, value: impl Into<i32>) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn registers_complaints_requests_and_guides_on_their_pages() {
     let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
-    queue::levelled(&cluster).await;
-    accounts::hire(&cluster, KEEPER, "Березина Анна Примеровна", "administrator").await;
+    queue::wait_level(&cluster).await;
+    accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let (home, browser) = (home(&cluster, 1), Browser::open().await);
-    browser.sign_in(&home, KEEPER).await;
+    browser.sign_in(&home, ADMIN).await;
     define(&browser).await;
 
     let desk = cluster.officer();
@@ -47,7 +47,7 @@ async fn registers_complaints_requests_and_guides_on_their_pages() {
     desk.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
     browser.sign_in(&home, people::OFFICER).await;
     browser.go(&format!("{home}/cases/{case}")).await;
-    ask(&browser).await;
+    request_by_letter(&browser).await;
     desk.step(&case, Step::SendToAuthority(Default::default())).await.expect("sent");
     let result = proto::ReceiveResultStep { reference: "РП-7".into(), ..Default::default() };
     desk.step(&case, Step::ReceiveResult(result)).await.expect("a result");
@@ -62,12 +62,12 @@ async fn registers_complaints_requests_and_guides_on_their_pages() {
     browser.see("[name=password]", "").await;
     browser.go(&format!("{home}/open")).await;
     browser.see("#registers", "Выданные разрешения").await;
-    look(&browser, "open").await;
+    check_page(&browser, "open").await;
     browser.press("Выданные разрешения").await;
     browser.see("#entries", "Посетителев Пример").await;
     browser.see("#entries .struck", "исключена").await;
     assert!(!browser.text("main").await.contains(MARKUP), "what was struck out is not public");
-    look(&browser, "public").await;
+    check_page(&browser, "public").await;
     browser.fill("q", "сосна").await;
     browser.keys(key::ENTER).await;
     browser.see(".nothing", "Ничего не найдено").await;
@@ -94,15 +94,15 @@ async fn define(browser: &Browser) {
     browser.click(&format!("[value='{}']", people::SERVICE)).await;
     browser.press("Сохранить").await;
     browser.see("#trouble", "«Кому» берёт из дела персональные данные").await;
-    look(browser, "define").await;
+    check_page(browser, "define").await;
     browser.click("[name='column.1.publish']").await;
     browser.press("Сохранить").await;
     browser.see("#registers", "Выданные разрешения").await;
-    look(browser, "defined").await;
+    check_page(browser, "defined").await;
 
     browser.click("nav [href='/admin/guides']").await;
     browser.see("#guides", "Общие вопросы").await;
-    look(browser, "guides").await;
+    check_page(browser, "guides").await;
     browser.click(&format!("#guides [href$='{}']", people::SERVICE)).await;
     browser.fill("text", "Просто текст").await;
     browser.press("Сохранить").await;
@@ -110,11 +110,11 @@ async fn define(browser: &Browser) {
     browser.fill("text", GUIDE).await;
     browser.press("Сохранить").await;
     browser.see("#guide", "Когда платить пошлину?").await;
-    look(browser, "guide").await;
+    check_page(browser, "guide").await;
 }
 
 /// A request by letter, and its answer by telephone.
-async fn ask(browser: &Browser) {
+async fn request_by_letter(browser: &Browser) {
     const ASK: &str = "form[action$=request-interagency]";
     const ANSWER: &str = "form[action$=interagency-answered]";
     browser.see("#guide", "При приёме").await;
@@ -125,12 +125,12 @@ async fn ask(browser: &Browser) {
     browser.click(&format!("{ASK} button")).await;
     browser.see(&format!("{ASK} .wrong"), "Номер").await;
     fill(browser, &format!("{ASK} [name='way.number']"), "12-34").await;
-    look(browser, "ask").await;
+    check_page(browser, "ask").await;
     browser.click(&format!("{ASK} button")).await;
     browser.see("#requests", "письмом").await;
     browser.click("nav [href='/requests']").await;
     browser.see("#waiting", "12-34").await;
-    look(browser, "waiting").await;
+    check_page(browser, "waiting").await;
     browser.click("#waiting a").await;
     fill(browser, &format!("{ANSWER} [name=note]"), "Состоит").await;
     choose(browser, &format!("{ANSWER} .way"), proto::RequestMeans::Telephone).await;
@@ -138,7 +138,7 @@ async fn ask(browser: &Browser) {
     fill(browser, &format!("{ANSWER} [name='way.phone']"), "2-14-07").await;
     browser.keys(key::CTRL_ENTER).await;
     browser.see("#requests", "по телефону, Иванова").await;
-    look(browser, "case").await;
+    check_page(browser, "case").await;
 }
 
 async fn complain(browser: &Browser) {
@@ -149,14 +149,14 @@ async fn complain(browser: &Browser) {
     choose(browser, "#ground", proto::ComplaintGround::ServiceLate).await;
     browser.press("Зарегистрировать").await;
     browser.see(".wrong", "ожидается дата").await;
-    look(browser, "complain").await;
+    check_page(browser, "complain").await;
     let long_ago = jiff::Timestamp::now() - jiff::SignedDuration::from_hours(60 * 24);
     browser.fill("registered_on", &long_ago.strftime("%d.%m.%Y").to_string()).await;
     browser.press("Зарегистрировать").await;
     browser.see("#due", "просрочена").await;
     browser.see("#complaint .written", MARKUP).await;
     browser.see_not("#decision form").await;
-    look(browser, "complaint").await;
+    check_page(browser, "complaint").await;
 }
 
 async fn enter(browser: &Browser) {
@@ -166,7 +166,7 @@ async fn enter(browser: &Browser) {
     browser.press("Новая запись").await;
     fill(browser, "#add .field:nth-of-type(2) input", MARKUP).await;
     fill(browser, "#add .field:nth-of-type(3) input", "54,2").await;
-    look(browser, "add").await;
+    check_page(browser, "add").await;
     browser.press("Внести в реестр").await;
     browser.see("#entry", MARKUP).await;
     browser.press("Исправить запись").await;
@@ -176,12 +176,12 @@ async fn enter(browser: &Browser) {
     browser.see("#changes ins", "54,25").await;
     browser.press("Исключить из реестра").await;
     fill(browser, "#strike-reason", "внесена по ошибке").await;
-    look(browser, "entry").await;
+    check_page(browser, "entry").await;
     browser.press("Да, исключить").await;
     browser.see(".note", "внесена по ошибке").await;
     browser.press("Выданные разрешения").await;
     browser.see("#entries", "Посетителев Пример").await;
-    look(browser, "entries").await;
+    check_page(browser, "entries").await;
 }
 
 /// Checks the service guide in a consultation and through its search.
@@ -191,7 +191,7 @@ async fn consult(browser: &Browser, home: &str) {
     browser.click(&format!("[name=consultation][value='{}']", people::SERVICE)).await;
     browser.see(".note", "Консультация записана").await;
     browser.see("#guide", "Когда платить пошлину?").await;
-    look(browser, "consultation").await;
+    check_page(browser, "consultation").await;
     browser.click(&format!("[name=service][value='{}']", people::SERVICE)).await;
     browser.fill("document", "0000 000002").await;
     browser.fill("last_name", "Образцова").await;
@@ -199,24 +199,24 @@ async fn consult(browser: &Browser, home: &str) {
     browser.keys(key::CTRL_ENTER).await;
     browser.see("#documents", "").await;
     browser.see("#guide label", "Нет подчисток").await;
-    look(browser, "reception").await;
+    check_page(browser, "reception").await;
     browser.click("nav [href='/guides']").await;
     browser.see(".looking", "").await;
     browser.fill("q", "пошлина").await;
     browser.keys(key::ENTER).await;
     browser.see(".guide p", "До подачи заявления").await;
-    look(browser, "found").await;
+    check_page(browser, "found").await;
 }
 
 async fn decide(browser: &Browser) {
     browser.click("nav [href='/complaints']").await;
     browser.see("#complaints", "просрочена").await;
-    look(browser, "complaints").await;
+    check_page(browser, "complaints").await;
     browser.click("#complaints a").await;
     choose(browser, "#outcome", proto::ComplaintOutcome::Forwarded).await;
     browser.fill("forwarded_to", "Росреестр").await;
     browser.fill("answer", "Жалоба направлена по подведомственности.").await;
-    look(browser, "decide").await;
+    check_page(browser, "decide").await;
     browser.press("Записать решение").await;
     browser.see("#decision h2", "Направлена в другой орган").await;
     browser.click("nav [href='/complaints']").await;
@@ -225,5 +225,5 @@ async fn decide(browser: &Browser) {
     browser.fill("from", "1.1.2025").await;
     browser.keys(key::ENTER).await;
     browser.see("#counts tfoot", "Итого\t1\t0\t0\t0\t0\t0\t1\t1").await;
-    look(browser, "counts").await;
+    check_page(browser, "counts").await;
 }

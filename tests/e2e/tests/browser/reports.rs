@@ -3,7 +3,7 @@
 
 use super::{
     centre_with, home,
-    pictures::{Part, keep},
+    pictures::{Crop, save_picture},
 };
 use base64::{Engine, engine::general_purpose::STANDARD};
 use fantoccini::wd::WebDriverCompatibleCommand;
@@ -22,7 +22,7 @@ use std::{
     sync::atomic::{AtomicUsize, Ordering},
 };
 
-const KEEPER: &str = "berezina";
+const ADMIN: &str = "berezina";
 /// Text that an officer typed as an authority's name, which a spreadsheet must not evaluate.
 const FORMULA: &str = "=1+1";
 const SERVICES: [(&str, u32); 4] =
@@ -36,14 +36,14 @@ column = [{ figure = "issued", chart = true }]"#;
 /// Size limit of a compressed page: one second at 256 kbit/s.
 const BYTES_MAX: usize = 32_000;
 
-/// The number of problems that [`look`] has found. They are counted so that one run reports all pages.
+/// The number of problems that [`check_page`] has found. They are counted so that one run reports all pages.
 static FAULTS: AtomicUsize = AtomicUsize::new(0);
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_files() {
     // A second factor would be in the way.
     let cluster = centre_with(|cluster| cluster.set("web", "second_factor", Vec::<String>::new())).await;
-    accounts::hire(&cluster, KEEPER, "Березина Анна Примеровна", "administrator").await;
+    accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let today = Offset::constant(7).to_datetime(jiff::Timestamp::now()).date();
     work(&cluster, today).await;
     let (browser, home) = (Browser::open().await, home(&cluster, 2));
@@ -52,15 +52,15 @@ async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_fi
     browser.press("Отчёты").await;
     browser.see("#signs", "Признаков проблем нет").await;
     browser.see("h2 + .reports", "Выдача <b>по специалистам</b>").await;
-    look(&browser, "list").await;
+    check_page(&browser, "list").await;
 
     let folder = tempfile::tempdir().expect("a folder");
     let reports = cluster.admin().call(proto::ListReportsRequest::default()).await.expect("reports").reports;
-    let mut shown = Vec::new();
+    let mut displayed = Vec::new();
     for report in &reports {
         browser.click(&format!(".reports [href^='/head/reports/{}?']", report.code)).await;
         browser.see(".drawn figcaption", "").await;
-        look(&browser, &report.code).await;
+        check_page(&browser, &report.code).await;
         let totals = numbers(&browser.text("table.report tfoot").await);
         assert!(totals.iter().any(|total| *total > 0.0), "{}", report.code);
         for ending in ["xlsx", "csv"] {
@@ -68,25 +68,25 @@ async fn a_head_reads_every_report_down_to_a_case_and_a_spreadsheet_opens_its_fi
             let file =
                 fetched(&browser, &format!("document.querySelector('a[href*=\"/{ending}?\"]').href")).await;
             std::fs::write(folder.path().join(format!("{name}.{ending}")), file).expect("written");
-            shown.push((name, totals.clone()));
+            displayed.push((name, totals.clone()));
         }
         browser.click(".tabs [href^='/head/reports']").await;
     }
     assert!(reports.len() >= 10);
-    spreadsheets(folder.path(), &shown);
+    spreadsheets(folder.path(), &displayed);
 
     down_to_a_case(&browser, &home).await;
     over_time(&browser, &home, today).await;
-    trouble(&cluster, &browser, &home).await;
+    early_warnings(&cluster, &browser, &home).await;
 
     // The region sees both offices, and goes from there into one.
-    browser.sign_in(&home, KEEPER).await;
+    browser.sign_in(&home, ADMIN).await;
     browser.press("Отчёты").await;
     browser.see("#signs", "Тихая улица").await;
     browser.press("Дела и консультации").await;
     browser.see("h1", "весь регион").await;
     browser.see(".totals", "21").await;
-    look(&browser, "region").await;
+    check_page(&browser, "region").await;
     browser.press("Речная").await;
     browser.see("h1", "Речная").await;
     browser.see("table.report tfoot", "Всего\t4\t").await;
@@ -146,7 +146,7 @@ async fn work(cluster: &Cluster, today: Date) {
         let case = officer.case(&case).await.expect("a case");
         if case.state() == proto::CaseState::Issued {
             kiosk
-                .call(receipts::mark(&case, [5 - visitor % 2, 5 - visitor % 3, 5, 4, 3 + visitor % 3], ""))
+                .call(receipts::rating(&case, [5 - visitor % 2, 5 - visitor % 3, 5, 4, 3 + visitor % 3], ""))
                 .await
                 .expect("marks");
         }
@@ -182,14 +182,14 @@ async fn work(cluster: &Cluster, today: Date) {
 async fn down_to_a_case(browser: &Browser, home: &str) {
     browser.go(&format!("{home}/head/reports/cases")).await;
     browser.see("table.report tfoot", "Всего\t17\t8\t0\t1\t").await;
-    keep(browser, "report", Part { left: 0, top: 165, width: 1280, height: 830 }).await;
+    save_picture(browser, "report", Crop { left: 0, top: 165, width: 1280, height: 830 }).await;
     browser.click(".lying li a").await;
     browser.see(".filters", "Услуга").await;
     browser.see("table.report tbody", "Липова Вера Примеровна\t5\t").await;
     browser.click("table.report tbody td a").await;
     browser.see("#counted", ": 5").await;
     browser.see(".filters", "Липова Вера Примеровна").await;
-    look(browser, "facts").await;
+    check_page(browser, "facts").await;
     let number = browser.text("table.facts tbody th").await;
     browser.click("table.facts tbody a").await;
     browser.see_not("#counted").await;
@@ -214,14 +214,14 @@ async fn over_time(browser: &Browser, home: &str, today: Date) {
     browser.see("#corrections", &format!("{} (1 запись)", typed(20))).await;
     browser.see("table.report tbody", &format!("{} *\t3\t", typed(3))).await;
     browser.until("a line", "return !!document.querySelector('.course path')", Vec::new()).await;
-    look(browser, "days").await;
+    check_page(browser, "days").await;
     from("01.01.2010").await;
     browser.see(".note", "1096").await;
-    look(browser, "refused").await;
+    check_page(browser, "refused").await;
     from("вчера").await;
     browser.see(".note", "Введите даты").await;
     browser.go(&format!("{home}/head/reports/complaints?period=year&by=month")).await;
-    look(browser, "months").await;
+    check_page(browser, "months").await;
     browser.go(&format!("{home}/head/reports/cases?office={}", people::BUSY_OFFICE)).await;
     browser.see(".note", "офис").await;
     browser.see_not("table.report").await;
@@ -229,7 +229,7 @@ async fn over_time(browser: &Browser, home: &str, today: Date) {
     browser.go(&format!("{home}/head/reports/plan?period=last-year&by=day")).await;
     browser.see(".nothing", "ничего нет").await;
     browser.go(&format!("{home}/head/reports/plan?period=month&by=day")).await;
-    look(browser, "plan-days").await;
+    check_page(browser, "plan-days").await;
     let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::default());
     std::io::Write::write_all(&mut packed, &fetched(browser, "location.href").await).expect("memory");
     let bytes = packed.finish().expect("memory").len();
@@ -238,7 +238,7 @@ async fn over_time(browser: &Browser, home: &str, today: Date) {
 }
 
 /// Checks that early warnings appear on an open page and link to their cases.
-async fn trouble(cluster: &Cluster, browser: &Browser, home: &str) {
+async fn early_warnings(cluster: &Cluster, browser: &Browser, home: &str) {
     browser.go(&format!("{home}/head")).await;
     browser.see("#signs", "Признаков проблем нет").await;
     let (kiosk, officer) = (cluster.desk("kiosk", "hall-tikhaya"), cluster.officer());
@@ -254,10 +254,10 @@ async fn trouble(cluster: &Cluster, browser: &Browser, home: &str) {
     officer.call(closing).await.expect("closed");
     browser.see("#signs", "Очередь превысит норму").await;
     browser.see("#signs", "7 открытых черновиков").await;
-    look(browser, "now").await;
+    check_page(browser, "now").await;
     browser.press("открытых черновиков").await;
     browser.see("section.sign", "ни одно окно не работает").await;
-    look(browser, "signs").await;
+    check_page(browser, "signs").await;
     browser.click("section.sign table a").await;
     browser.see_not("section.sign").await;
     browser.see("main", "Черновик").await;
@@ -281,7 +281,7 @@ fn numbers(row: &str) -> Vec<f64> {
 }
 
 /// LibreOffice opens all files, CSV as it does with Russian settings. The last row of numbers in each is the page's total.
-fn spreadsheets(folder: &Path, shown: &[(String, Vec<f64>)]) {
+fn spreadsheets(folder: &Path, displayed: &[(String, Vec<f64>)]) {
     let files: Vec<_> =
         std::fs::read_dir(folder).expect("files").map(|entry| entry.expect("a file").path()).collect();
     let done = Command::new("soffice")
@@ -292,7 +292,7 @@ fn spreadsheets(folder: &Path, shown: &[(String, Vec<f64>)]) {
         .output()
         .expect("soffice is missing: `make setup-test` installs it");
     assert!(done.status.success(), "{done:?}");
-    for (name, totals) in shown {
+    for (name, totals) in displayed {
         let sheet = std::fs::read_to_string(folder.join(format!("{name}.fods")))
             .unwrap_or_else(|error| panic!("{name}: {error}: {done:?}"));
         assert!(!sheet.contains("table:formula"), "{name} has a formula");
@@ -319,7 +319,7 @@ fn spreadsheets(folder: &Path, shown: &[(String, Vec<f64>)]) {
         }
         // Pages round numbers, and a file may have an extra column of corrections.
         let same = read.len() >= totals.len()
-            && read.iter().zip(totals).all(|(read, shown)| (read - shown).abs() <= 0.5);
+            && read.iter().zip(totals).all(|(read, displayed)| (read - displayed).abs() <= 0.5);
         assert!(same, "{name}: {read:?}, and the page has {totals:?}");
     }
 }
@@ -342,7 +342,7 @@ impl WebDriverCompatibleCommand for Emulate {
 }
 
 /// The page passes `axe-core` and needs no scrolling sideways: on a telephone in the dark, and at a desk in the light.
-async fn look(browser: &Browser, name: &str) {
+async fn check_page(browser: &Browser, name: &str) {
     let shots = std::env::var_os("OKNO_SHOTS");
     for (width, scheme) in [(375, "dark"), (1280, "light")] {
         let height = if shots.is_some() && width < 1_000 { 1_700 } else { 1_200 };
@@ -357,7 +357,7 @@ async fn look(browser: &Browser, name: &str) {
                 .expect("written");
         }
         let fits = "return [document.documentElement, document.querySelector('main')].every((part) => part.scrollWidth <= part.clientWidth)";
-        let mut found = browser.faults().await;
+        let mut found = browser.violations().await;
         if browser.client.execute(fits, Vec::new()).await.expect("a page") != json!(true) {
             found.push("it is wider than the screen".to_owned());
         }

@@ -14,7 +14,7 @@ use serde_json::json;
 use std::{path::PathBuf, process::Command};
 
 /// Saves a screenshot in `OKNO_SHOTS` or the scratch folder and returns its path.
-async fn picture(cluster: &Cluster, browser: &Browser, name: &str) -> PathBuf {
+async fn screenshot(cluster: &Cluster, browser: &Browser, name: &str) -> PathBuf {
     let folder = std::env::var_os("OKNO_SHOTS").map_or_else(|| cluster.scratch().to_owned(), PathBuf::from);
     let path = folder.join(format!("requests-{name}.png"));
     std::fs::write(&path, browser.client.screenshot().await.expect("a picture")).expect("a folder");
@@ -53,7 +53,7 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.see("#needed li", "ИНН 9900000017/990001001").await;
     clerk.press("Другой запрос").await;
     clerk.is_accessible().await;
-    picture(&cluster, &clerk, "proposed").await;
+    screenshot(&cluster, &clerk, "proposed").await;
     rig.order(json!({ "do": "hold" })).await;
     clerk.click("[name=in_order]").await;
     clerk.double_click("#needed button").await;
@@ -63,11 +63,11 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     rig.order(json!({ "do": "release" })).await;
     clerk.see("#ask-2", "есть ответ").await;
     clerk.see_not("#ask-3").await;
-    picture(&cluster, &clerk, "answered").await;
+    screenshot(&cluster, &clerk, "answered").await;
     clerk.click("#ask-1 a").await;
     clerk.see("#answer dd", "УЧЕБНЫЙ ПРИМЕР").await;
     clerk.is_accessible().await;
-    picture(&cluster, &clerk, "extract").await;
+    screenshot(&cluster, &clerk, "extract").await;
     let saved =
         "return fetch(document.querySelector('[data-role=received] a').href).then((answer) => answer.text())";
     let saved = clerk.client.execute(saved, Vec::new()).await.expect("a download");
@@ -79,7 +79,7 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.see(".checked", "не сходится контрольное число").await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("#ask .wrong", "не сходится контрольное число").await;
-    picture(&cluster, &clerk, "slip").await;
+    screenshot(&cluster, &clerk, "slip").await;
     clerk.fill("f.uin", "1881 0000 0000 0000 0095").await;
     clerk.keys(key::CTRL_ENTER).await;
     clerk.see("#answer h2", "Сведений нет").await;
@@ -92,20 +92,20 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.see("[data-standing=due]", "Учебное ведомство").await;
     clerk.see_not(":is([data-standing=paid], [data-standing=annulled]) button").await;
     clerk.is_accessible().await;
-    picture(&cluster, &clerk, "charges").await;
-    let told = v1::GetAnswerRequest { case_id: case.clone(), number: 4, ..Default::default() };
-    let uin = desk.call(told).await.expect("an answer").answer.expect("charges").charges.remove(0).uin;
+    screenshot(&cluster, &clerk, "charges").await;
+    let get_answer = v1::GetAnswerRequest { case_id: case.clone(), number: 4, ..Default::default() };
+    let uin = desk.call(get_answer).await.expect("an answer").answer.expect("charges").charges.remove(0).uin;
     clerk.count_prints().await;
     clerk.press("Платёжный документ").await;
     clerk.has_printed(1).await;
-    assert!(clerk.paper().await.contains(&uin));
-    picture(&cluster, &clerk, "payment").await;
+    assert!(clerk.printed_text().await.contains(&uin));
+    screenshot(&cluster, &clerk, "payment").await;
     // A screen has two pixels per QR module where a printer has a dozen dots, so enlarge the code.
     let closer = "const code = document.querySelector('[data-sheet]').contentDocument.querySelector('.qr');
         const side = 5 * code.viewBox.baseVal.width;
         code.style.cssText = `position: fixed; top: 0; left: 0; padding: 24px; background: #fff; width: ${side}px; height: ${side}px`";
     clerk.client.execute(closer, Vec::new()).await.expect("a code");
-    let sheet = picture(&cluster, &clerk, "code").await;
+    let sheet = screenshot(&cluster, &clerk, "code").await;
     let read = Command::new("zbarimg")
         .args(["--nodbus", "-q", "--raw", "--oneshot", "-Sbinary"])
         .arg(sheet)
@@ -138,10 +138,10 @@ async fn an_officer_asks_reads_and_prints_a_payment_document() {
     clerk.see("#ask dd", "12345678964").await;
     clerk.see("[data-holds=phone] .right", "ошибок не видно").await;
     clerk.is_accessible().await;
-    picture(&cluster, &clerk, "account").await;
+    screenshot(&cluster, &clerk, "account").await;
     clerk.press("Отправить запрос").await;
     clerk.see("#summary", "Документ не прошёл проверку").await;
-    picture(&cluster, &clerk, "refused").await;
+    screenshot(&cluster, &clerk, "refused").await;
     clerk.press("Изменить и отправить").await;
     clerk.fill("f.number", "009998").await;
     clerk.press("Отправить запрос").await;

@@ -81,12 +81,12 @@ async fn see_pages(browser: &Browser, pages: &[(&str, u32, u32)]) {
     browser.see_not("#uploads progress").await;
 }
 
-async fn on_page(browser: &Browser, place: usize, words: &str) {
-    browser.click(&format!("[data-page]:nth-child({place}) [title='{words}']")).await;
+async fn on_page(browser: &Browser, place: usize, label: &str) {
+    browser.click(&format!("[data-page]:nth-child({place}) [title='{label}']")).await;
 }
 
 /// Checks the page's accessibility and saves a screenshot if `OKNO_SHOTS` names a folder.
-async fn look(browser: &Browser, name: &str) {
+async fn check_page(browser: &Browser, name: &str) {
     browser.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
         let picture = browser.client.screenshot().await.expect("a picture");
@@ -117,7 +117,7 @@ fn written(folder: &Path, name: &str, bytes: &[u8]) -> PathBuf {
 
 /// Returns the sample JPEG padded with comments to about this size. Different values of `mark` give different
 /// files.
-fn heavy(kilobytes: usize, mark: u8) -> Vec<u8> {
+fn padded_jpeg(kilobytes: usize, mark: u8) -> Vec<u8> {
     let (jpeg, comment) = (bytes("page.jpg"), [&[0xff, 0xfe, 0x03, 0xfe], &[mark; 1_020][..]].concat());
     [&jpeg[..2], &comment.repeat(kilobytes.saturating_sub(jpeg.len() / 1_024)), &jpeg[2..]].concat()
 }
@@ -128,7 +128,7 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     let (clerk, home) = (officer(&cluster, 1, 1).await, home(&cluster, 1));
     to_the_documents(&clerk, &home).await;
     scan_in_reception(&clerk, &["pages.tif"], "3 страницы").await;
-    look(&clerk, "reception").await;
+    check_page(&clerk, "reception").await;
 
     // Two scans become one document; the signature finds its file by its name.
     clerk.click("#documents .glance").await;
@@ -138,7 +138,7 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     clerk.see("#scan-files tr:nth-child(2)", "page.sig подпись не проверена").await;
     on_page(&clerk, 2, "Повернуть влево").await;
     see_pages(&clerk, &[(tiff, 1, 0), (tiff, 2, 270), (tiff, 3, 0), (jpeg, 1, 0)]).await;
-    look(&clerk, "pages").await;
+    check_page(&clerk, "pages").await;
     // The button keeps the focus.
     clerk.keys(key::ENTER).await;
     see_pages(&clerk, &[(tiff, 1, 0), (tiff, 2, 180), (tiff, 3, 0), (jpeg, 1, 0)]).await;
@@ -159,10 +159,10 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
         (sample("locked.pdf"), "защищён паролем"),
     ];
     choose(&clerk, "#add", &bad.clone().map(|(file, _)| file)).await;
-    for (_, words) in bad {
-        clerk.see("#uploads .refused", words).await;
+    for (_, label) in bad {
+        clerk.see("#uploads .refused", label).await;
     }
-    look(&clerk, "refused").await;
+    check_page(&clerk, "refused").await;
     for _ in 0..4 {
         clerk.press("Закрыть").await;
     }
@@ -182,9 +182,9 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     clerk.see_not(".handles").await;
     clerk.press("Собрать в один PDF").await;
     clerk.see("#certify", "").await;
-    look(&clerk, "certify").await;
+    check_page(&clerk, "certify").await;
     certify(&clerk).await;
-    look(&clerk, "certified").await;
+    check_page(&clerk, "certified").await;
     let scan = scans_of(&cluster, &case).await.remove(0);
     let whole = scan.whole.expect("composed");
     assert_eq!((whole.media_type.as_str(), whole.pages, scan.signatures.len()), ("application/pdf", 3, 1));
@@ -196,11 +196,11 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
     clerk.press("Готово: к делу").await;
     clerk.see("#documents", "Результат услуги").await;
     clerk.see("#scan-1", "соответствует бумаге").await;
-    look(&clerk, "case").await;
+    check_page(&clerk, "case").await;
 
     // Without JavaScript the form uploads the file itself. `submit()` bypasses all of the script except the
     // part that collects fields.
-    let large = heavy(1_300, 0);
+    let large = padded_jpeg(1_300, 0);
     let script = "const form = document.querySelector('#add-scan-2').form;
         form.removeAttribute('data-at-once'); form.add.removeAttribute('data-upload')";
     clerk.client.execute(script, Vec::new()).await.expect("a document without a scan");
@@ -220,8 +220,12 @@ async fn pages_are_scanned_arranged_signed_and_certified() {
 
     // If the case refuses a scan, the case is not accepted without it.
     to_the_documents(&clerk, &home).await;
-    choose(&clerk, "#documents td.scan input", &[written(folder.path(), "велик.jpg", &heavy(2_100, 1))])
-        .await;
+    choose(
+        &clerk,
+        "#documents td.scan input",
+        &[written(folder.path(), "велик.jpg", &padded_jpeg(2_100, 1))],
+    )
+    .await;
     clerk.see("#documents .glance", "1 страница").await;
     clerk.press("Дальше: проверка").await;
     clerk.click("#accept button").await;
@@ -257,7 +261,7 @@ const BYTES_A_SECOND: u32 = 32_000;
 
 /// Starts a proxy that emulates an office's slow link to a node's pages. All connections share the uplink in
 /// FIFO order, as in a modem's buffer. Returns its address and a counter of uploaded bytes.
-async fn slow_line(pages: &str) -> (String, Arc<AtomicUsize>) {
+async fn slow_link(pages: &str) -> (String, Arc<AtomicUsize>) {
     let (host, port) = pages.rsplit_once(':').expect("a port");
     let port: u16 = port.parse().expect("a port");
     let socket = TcpListener::bind("127.0.0.1:0").await.expect("a port");
@@ -291,12 +295,13 @@ async fn slow_line(pages: &str) -> (String, Arc<AtomicUsize>) {
 async fn typing_goes_on_while_twenty_pages_go_up_a_slow_line() {
     let mut cluster = centre().await;
     let clerk = officer(&cluster, 1, 1).await;
-    let (slow, sent) = slow_line(&home(&cluster, 1)).await;
+    let (slow, sent) = slow_link(&home(&cluster, 1)).await;
     to_the_documents(&clerk, &slow).await;
     // Black and white at 200 dpi, a page has about 25 KB.
     let folder = tempfile::tempdir().expect("a folder");
-    let pages: Vec<_> =
-        (1..=20).map(|page| written(folder.path(), &format!("лист {page}.jpg"), &heavy(25, page))).collect();
+    let pages: Vec<_> = (1..=20)
+        .map(|page| written(folder.path(), &format!("лист {page}.jpg"), &padded_jpeg(25, page)))
+        .collect();
     let began = Instant::now();
     choose(&clerk, "#documents td.scan input", &pages).await;
 
@@ -314,7 +319,7 @@ async fn typing_goes_on_while_twenty_pages_go_up_a_slow_line() {
     // Acceptance would freeze the document without its pages, so it waits for the upload.
     clerk.click("#accept button").await;
     clerk.see("#trouble", "Файлы ещё загружаются").await;
-    look(&clerk, "uploading").await;
+    check_page(&clerk, "uploading").await;
     for part in [0.33, 0.66, 1.0] {
         see_progress(&clerk, part).await;
     }
@@ -327,7 +332,7 @@ async fn typing_goes_on_while_twenty_pages_go_up_a_slow_line() {
     assert_eq!(names, (1..=20).map(|page| format!("лист {page}.jpg")).collect::<Vec<_>>());
 
     // Reload the page in the middle of an upload. When the file is chosen again, the upload resumes.
-    let large = [written(folder.path(), "большой.jpg", &heavy(300, 0))];
+    let large = [written(folder.path(), "большой.jpg", &padded_jpeg(300, 0))];
     choose(&clerk, "#add-scan-2", &large).await;
     clerk.see("#uploads progress", "").await;
     see_progress(&clerk, 0.66).await;

@@ -16,13 +16,13 @@ use okno_e2e::{
 };
 use serde_json::json;
 
-const KEEPER: &str = "berezina";
+const ADMIN: &str = "berezina";
 const PLUG_IN: &str = "[data-plug-in]";
 
 /// A stub of the script that the extension injects. Its objects are as strict as the real ones: properties
 /// are promises, set through `propset_`. It does not sign; it stores the request in `asked` for the test to
 /// answer.
-const STAND_IN: &str = r"
+const PLUG_IN_STUB: &str = r"
     const object = (properties, methods = {}) => {
         for (const name of Object.keys(properties)) {
             Object.defineProperty(methods, name, { get: async () => properties[name] });
@@ -67,7 +67,7 @@ const STAND_IN: &str = r"
 ";
 
 /// Checks the page's accessibility and saves a screenshot if `OKNO_SHOTS` names a folder.
-async fn look(browser: &Browser, name: &str) {
+async fn check_page(browser: &Browser, name: &str) {
     browser.is_accessible().await;
     if let Some(folder) = std::env::var_os("OKNO_SHOTS") {
         let picture = browser.client.screenshot().await.expect("a picture");
@@ -77,7 +77,7 @@ async fn look(browser: &Browser, name: &str) {
 }
 
 /// Presses the plug-in's button with this certificate chosen, and waits until it is asked to sign.
-async fn ask(browser: &Browser, holder: &str) {
+async fn start_signing(browser: &Browser, holder: &str) {
     browser.click(&format!(".which option[value={holder}]")).await;
     browser.click(PLUG_IN).await;
     browser.until("a call of the plug-in", "return !!window.asked", Vec::new()).await;
@@ -106,10 +106,10 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     cluster.wait_ready().await;
     cluster.fill().await;
     accounts::open(&cluster, people::OFFICER).await;
-    queue::levelled(&cluster).await;
-    accounts::hire(&cluster, KEEPER, "Березина Анна Примеровна", "administrator").await;
+    queue::wait_level(&cluster).await;
+    accounts::hire(&cluster, ADMIN, "Березина Анна Примеровна", "administrator").await;
     let (home, browser) = (home(&cluster, 1), Browser::open().await);
-    browser.sign_in(&home, KEEPER).await;
+    browser.sign_in(&home, ADMIN).await;
     browser.go(&format!("{home}/admin/people/one?id={}", people::OFFICER)).await;
     browser.fill("snils", "112-233-445 59").await;
     browser.press("Сохранить СНИЛС").await;
@@ -117,7 +117,7 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     browser.fill("snils", OFFICER_SNILS).await;
     browser.press("Сохранить СНИЛС").await;
     browser.see(".note.good", "СНИЛС").await;
-    look(&browser, "person").await;
+    check_page(&browser, "person").await;
 
     let desk = cluster.officer();
     let case = desk.open(1).await.expect("a case");
@@ -128,7 +128,7 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     browser.click(PLUG_IN).await;
     browser.see("#trouble", "не установлен").await;
 
-    browser.client.execute(STAND_IN, Vec::new()).await.expect("the stand-in");
+    browser.client.execute(PLUG_IN_STUB, Vec::new()).await.expect("the stand-in");
     browser.click(PLUG_IN).await;
     browser.see(".which", "Выберите сертификат").await;
     let offered = browser
@@ -139,7 +139,7 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
         offered.expect("options"),
         json!(["Примеров Борис Петрович, до 01.01.2099", "Образцова Анна Ивановна, до 01.01.2099"])
     );
-    ask(&browser, "officer").await;
+    start_signing(&browser, "officer").await;
     browser
         .client
         .execute(
@@ -149,11 +149,11 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
         .await
         .expect("cancelled");
     browser.see("#trouble", "КриптоПро сообщает: Действие отменено").await;
-    ask(&browser, "colleague").await;
+    start_signing(&browser, "colleague").await;
     answer(&browser, &rig).await;
     browser.see("#trouble", "подпись другого человека").await;
-    look(&browser, "refused").await;
-    ask(&browser, "officer").await;
+    check_page(&browser, "refused").await;
+    start_signing(&browser, "officer").await;
     answer(&browser, &rig).await;
     browser.see("#scan-whole .note.good", "подпись верна Образцова Анна Ивановна").await;
 
@@ -168,9 +168,9 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     browser.click("main [href$='/signatures']").await;
     browser.click("#signable [href$='/decision/1']").await;
     browser.see("#statement", "Решение № 1: Документы приняты").await;
-    look(&browser, "statement").await;
+    check_page(&browser, "statement").await;
     browser.click(PLUG_IN).await;
-    ask(&browser, "officer").await;
+    start_signing(&browser, "officer").await;
     answer(&browser, &rig).await;
     browser.see(".note.good", "Подпись проверена и сохранена").await;
     browser.see_not("#signable [href$='/decision/1']").await;
@@ -198,23 +198,23 @@ async fn an_officer_signs_by_the_plug_in_and_by_a_file() {
     let again = "#signatures tr:has(.unchecked) button";
     browser.click(again).await;
     browser.see("#trouble", "Проверка подписей сейчас не работает").await;
-    look(&browser, "away").await;
+    check_page(&browser, "away").await;
     rig.start_signer().await;
     browser.click(again).await;
     browser.see(".note.good", "Проверено заново: подпись верна").await;
     browser.see_not("main .unchecked").await;
-    look(&browser, "list").await;
+    check_page(&browser, "list").await;
 
     // A request that is signed before it leaves.
     rig::install(&cluster).await;
     browser.go(&format!("{home}/cases/{case}/ask/gmp.charges-by-uin/1")).await;
-    browser.client.execute(STAND_IN, Vec::new()).await.expect("the stand-in");
+    browser.client.execute(PLUG_IN_STUB, Vec::new()).await.expect("the stand-in");
     browser.fill("f.uin", "1881 0000 0000 0000 0001").await;
     browser.press("Подписать и отправить").await;
     browser.see("#statement", "УИН: 18810000000000000001").await;
-    look(&browser, "unsent").await;
+    check_page(&browser, "unsent").await;
     browser.click(PLUG_IN).await;
-    ask(&browser, "officer").await;
+    start_signing(&browser, "officer").await;
     answer(&browser, &rig).await;
     browser.click("#question [href$='/signatures']").await;
     browser.see("#signatures", "Запрос № 2: Начисление по УИН").await;

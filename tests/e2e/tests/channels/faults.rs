@@ -1,8 +1,8 @@
 //! Connectors that die, hang or come too late, and leaders that are lost: at least once outside, exactly once inside.
 
 use super::support::{
-    CHANNEL, Good, Policy, Raw, SOON, World, acknowledge, all, answer_to, complete, echo, name, pulled,
-    settle,
+    CHANNEL, Policy, RawConnector, SOON, SdkConnector, World, acknowledge, all, answer_to, complete, echo,
+    name, pulled, settle,
 };
 use okno_client::v1 as proto;
 use okno_connectors::Verdict;
@@ -13,8 +13,8 @@ use std::time::Duration;
 async fn a_connector_that_dies_before_it_acknowledges_costs_no_time_and_no_attempt() {
     // The acknowledgement timeout is a minute, so only the lost stream can cause a redelivery.
     let world = World::start(&Policy { ack_ms: 60_000, ..Policy::default() }).await;
-    let (case, _) = world.case_that_asks("extract").await;
-    let mut dies = Raw::attach(&world.connector("egrn-1"), "dies", 1).await;
+    let (case, _) = world.case_with_request("extract").await;
+    let mut dies = RawConnector::attach(&world.connector("egrn-1"), "dies", 1).await;
     let first = dies.delivery().await;
     drop(dies);
     let second = pulled(&world.connector("egrn-2")).await;
@@ -35,10 +35,10 @@ async fn a_connector_that_dies_before_it_acknowledges_costs_no_time_and_no_attem
 #[tokio::test]
 async fn a_connector_that_hangs_loses_its_lease_and_its_old_token_counts_for_nothing() {
     let world = World::start(&Policy { ack_ms: 60_000, work_ms: 6_000, attempts: 8 }).await;
-    let (case, _) = world.case_that_asks("extract").await;
+    let (case, _) = world.case_with_request("extract").await;
     // The connector acknowledges and then hangs, sending no heartbeats and no verdict.
     let hanging = world.connector("egrn-1");
-    let mut stream = Raw::attach(&hanging, "hangs", 1).await;
+    let mut stream = RawConnector::attach(&hanging, "hangs", 1).await;
     let first = stream.delivery().await;
     assert!(hanging.call(acknowledge(&first)).await.unwrap().refused.is_empty());
     let second = pulled(&world.connector("egrn-2")).await;
@@ -65,14 +65,14 @@ async fn a_connector_that_hangs_loses_its_lease_and_its_old_token_counts_for_not
     assert_eq!(world.exchanges(&case).await.exchanges[0].progress, "иду");
     second_desk.call(settle(vec![complete(&second, b"done")])).await.unwrap();
     world.ended(&case, "answered").await;
-    assert_eq!(world.figures().await.ended_total, 1);
+    assert_eq!(world.stats().await.ended_total, 1);
 }
 
 #[tokio::test]
 async fn a_stream_is_told_which_delivery_it_did_not_acknowledge_in_time() {
     let world = World::start(&Policy { ack_ms: 1_000, ..Policy::default() }).await;
-    let (case, _) = world.case_that_asks("extract").await;
-    let mut silent = Raw::attach(&world.connector("egrn-1"), "silent", 1).await;
+    let (case, _) = world.case_with_request("extract").await;
+    let mut silent = RawConnector::attach(&world.connector("egrn-1"), "silent", 1).await;
     let first = silent.delivery().await;
     let end = silent.end_of_delivery().await;
     assert_eq!((end.message_id, end.token), (first.message_id.clone(), first.token.clone()));
@@ -87,12 +87,12 @@ async fn a_stream_is_told_which_delivery_it_did_not_acknowledge_in_time() {
 #[tokio::test]
 async fn an_acknowledged_delivery_outlives_its_stream() {
     let world = World::start(&Policy { ack_ms: 60_000, work_ms: 60_000, attempts: 8 }).await;
-    let (case, sent) = world.case_that_asks("extract").await;
+    let (case, sent) = world.case_with_request("extract").await;
     let (leader, follower) = (world.cluster.leader().await, world.cluster.follower().await);
-    let mut stream = Raw::attach(&world.connector_at(follower, "egrn-1"), "moves", 1).await;
+    let mut stream = RawConnector::attach(&world.connector_at(follower, "egrn-1"), "moves", 1).await;
     let delivery = stream.delivery().await;
     stream
-        .say(Up::Acknowledgement(proto::ConnectorAcknowledgement { deliveries: vec![name(&delivery)] }))
+        .send(Up::Acknowledgement(proto::ConnectorAcknowledgement { deliveries: vec![name(&delivery)] }))
         .await;
     // Acknowledging twice is harmless, and the response proves that the first acknowledgement was processed.
     assert!(
@@ -100,11 +100,11 @@ async fn an_acknowledged_delivery_outlives_its_stream() {
     );
     drop(stream);
     // After attaching to another node, the connector settles the delivery there.
-    let mut elsewhere = Raw::attach(&world.connector_at(leader, "egrn-1"), "moves", 1).await;
+    let mut elsewhere = RawConnector::attach(&world.connector_at(leader, "egrn-1"), "moves", 1).await;
     let mut verdict = settle(vec![complete(&delivery, &answer_to(&sent))]);
     verdict.instance = "moves".into();
     verdict.meta = okno_e2e::desk::meta(okno_client::new_request_id(), 1);
-    elsewhere.say(Up::Settle(verdict)).await;
+    elsewhere.send(Up::Settle(verdict)).await;
     loop {
         use proto::attach_connector_response::Message as Down;
         match elsewhere.next().await.expect("the stream goes on") {
@@ -117,7 +117,7 @@ async fn an_acknowledged_delivery_outlives_its_stream() {
         }
     }
     world.ended(&case, "answered").await;
-    assert_eq!(world.figures().await.handed_total, 1);
+    assert_eq!(world.stats().await.handed_total, 1);
 }
 
 #[tokio::test]
@@ -127,23 +127,23 @@ async fn the_leader_is_lost_while_connectors_work_and_each_message_is_answered_o
         (Duration::from_millis(300), Verdict::complete("готово", answer_to(&message.body)))
     };
     let good = [
-        Good::start(&world.connector("egrn-1"), "one", slowly),
-        Good::start(&world.connector("egrn-2"), "two", slowly),
+        SdkConnector::start(&world.connector("egrn-1"), "one", slowly),
+        SdkConnector::start(&world.connector("egrn-2"), "two", slowly),
     ];
-    let mut cases = all((0..12).map(|_| world.case_that_asks("extract"))).await;
+    let mut cases = all((0..12).map(|_| world.case_with_request("extract"))).await;
     let leader = world.cluster.leader().await;
     world.cluster.kill(leader);
     // Cases keep sending requests meanwhile.
-    cases.extend(all((0..6).map(|_| world.case_that_asks("extract"))).await);
+    cases.extend(all((0..6).map(|_| world.case_with_request("extract"))).await);
     for (case, sent) in &cases {
         let exchange = world.ended(case, "answered").await;
         assert_eq!(exchange.received.unwrap().bytes as usize, sent.len());
     }
     world.cluster.start_node(leader);
     world.cluster.wait_ready().await;
-    let figures = world.figures().await;
-    assert_eq!((figures.live, figures.dead), (0, 0));
-    assert_eq!(figures.ended_total, 18, "each was answered once");
+    let stats = world.stats().await;
+    assert_eq!((stats.live, stats.dead), (0, 0));
+    assert_eq!(stats.ended_total, 18, "each was answered once");
     // Delivery to connectors is at least once, so every message was seen.
     let seen: usize = good.iter().map(|good| good.seen().len()).sum();
     assert!(seen >= 18, "{seen}");
@@ -156,7 +156,7 @@ async fn the_leader_is_lost_while_connectors_work_and_each_message_is_answered_o
 #[tokio::test]
 async fn a_token_of_before_stays_good_under_a_new_leader_for_one_full_lease() {
     let mut world = World::start(&Policy { ack_ms: 60_000, work_ms: 3_000, attempts: 8 }).await;
-    let (kept, _) = world.case_that_asks("extract").await;
+    let (kept, _) = world.case_with_request("extract").await;
     let first = pulled(&world.connector("egrn-1")).await;
     world.connector("egrn-1").call(acknowledge(&first)).await.unwrap();
     let leader = world.cluster.leader().await;
@@ -166,7 +166,7 @@ async fn a_token_of_before_stays_good_under_a_new_leader_for_one_full_lease() {
     world.ended(&kept, "answered").await;
 
     // One that is never settled is not forgotten by the new leader either: its lease begins anew and ends.
-    let (lost, _) = world.case_that_asks("extract").await;
+    let (lost, _) = world.case_with_request("extract").await;
     let first = pulled(&world.connector("egrn-1")).await;
     world.connector("egrn-1").call(acknowledge(&first)).await.unwrap();
     world.cluster.start_node(leader);
@@ -185,9 +185,9 @@ async fn a_token_of_before_stays_good_under_a_new_leader_for_one_full_lease() {
 async fn what_a_connector_no_longer_has_when_it_comes_back_is_not_waited_for() {
     // The leases would otherwise last a minute, and a new leader restarts them.
     let mut world = World::start(&Policy { ack_ms: 60_000, ..Policy::default() }).await;
-    let cases = all((0..2).map(|_| world.case_that_asks("extract"))).await;
+    let cases = all((0..2).map(|_| world.case_with_request("extract"))).await;
     let desk = world.connector("egrn-1");
-    let mut stream = Raw::attach(&desk, "forgets", 2).await;
+    let mut stream = RawConnector::attach(&desk, "forgets", 2).await;
     let (kept, lost) = (stream.delivery().await, stream.delivery().await);
     for delivery in [&kept, &lost] {
         assert!(desk.call(acknowledge(delivery)).await.unwrap().refused.is_empty());
@@ -197,7 +197,7 @@ async fn what_a_connector_no_longer_has_when_it_comes_back_is_not_waited_for() {
     drop(stream);
     let there = world.connector_at(survivor, "egrn-1");
     let mut stream = okno_e2e::eventually("attached where another will lead", SOON, async || {
-        Raw::try_resume(&there, "forgets", 1, &[&kept]).await.map_err(|error| error.to_string())
+        RawConnector::try_resume(&there, "forgets", 1, &[&kept]).await.map_err(|error| error.to_string())
     })
     .await;
     let again = stream.delivery().await;
@@ -212,10 +212,10 @@ async fn what_a_connector_no_longer_has_when_it_comes_back_is_not_waited_for() {
 #[tokio::test]
 async fn a_connector_that_is_told_to_end_settles_what_it_has() {
     let world = World::start(&Policy::default()).await;
-    let good = Good::start(&world.connector("egrn-1"), "ends", |message| {
+    let good = SdkConnector::start(&world.connector("egrn-1"), "ends", |message| {
         (Duration::from_millis(800), Verdict::complete("готово", answer_to(&message.body)))
     });
-    let cases = all((0..3).map(|_| world.case_that_asks("extract"))).await;
+    let cases = all((0..3).map(|_| world.case_with_request("extract"))).await;
     okno_e2e::eventually("all are worked on", Duration::from_secs(20), async || {
         let seen = good.seen().len();
         if seen == 3 { Ok(()) } else { Err(seen) }
@@ -225,16 +225,16 @@ async fn a_connector_that_is_told_to_end_settles_what_it_has() {
     for (case, _) in &cases {
         world.ended(case, "answered").await;
     }
-    let figures = world.figures().await;
+    let stats = world.stats().await;
     assert_eq!(
-        (figures.handed_total, figures.failed_total, figures.unheard_total + figures.gone_total),
+        (stats.handed_total, stats.failed_total, stats.unheard_total + stats.gone_total),
         (3, 0, 0),
         "nothing came back"
     );
     // With no connector attached, new messages wait.
-    let (waits, _) = world.case_that_asks("side").await;
+    let (waits, _) = world.case_with_request("side").await;
     world.waiting(1).await;
-    let next = Good::start(&world.connector("egrn-2"), "next", echo);
+    let next = SdkConnector::start(&world.connector("egrn-2"), "next", echo);
     world.ended(&waits, "answered").await;
     next.end().await;
     let gone = proto::ShowChannelRequest { channel: CHANNEL.into(), read: None };

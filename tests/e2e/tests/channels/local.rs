@@ -75,7 +75,7 @@ async fn prepare(cluster: &Cluster, node: u64) {
     let server = outside.issue(folder, "service", &Leaf::server("https://egrn.test/", 72));
     let ours = outside.issue(folder, "for-service", &Leaf::client("https://mfc.test/", 73));
     let port = service(&realm.certificate, &server.certificate, &server.key).await;
-    let shown = |path: &Path| toml::Value::from(path.display().to_string()).to_string();
+    let quoted = |path: &Path| toml::Value::from(path.display().to_string()).to_string();
     let endpoints: Vec<String> = cluster.file.nodes.iter().map(|node| node.clients.to_string()).collect();
     let text = format!(
         "[okno]\nendpoints = {}\ncluster = \"{}\"\nca = {}\ncert = {}\nkey = {}\n\
@@ -83,12 +83,12 @@ async fn prepare(cluster: &Cluster, node: u64) {
          [service]\nurl = \"https://127.0.0.1:{port}/egrn\"\nca = {}\ncert = {}\nkey = {}\nanswer_ms = 5000\n",
         toml::Value::from(endpoints),
         cluster.file.cluster,
-        shown(&cluster.file.authorities["clients"].certificate),
-        shown(&own.certificate),
-        shown(&own.key),
-        shown(&realm.certificate),
-        shown(&ours.certificate),
-        shown(&ours.key),
+        quoted(&cluster.file.authorities["clients"].certificate),
+        quoted(&own.certificate),
+        quoted(&own.key),
+        quoted(&realm.certificate),
+        quoted(&ours.certificate),
+        quoted(&ours.key),
     );
     let file = folder.join("https.toml");
     std::fs::write(&file, text).expect("written");
@@ -102,7 +102,7 @@ fn connector_of(parent: u32) -> Option<u32> {
     child_of(parent, "okno-https")
 }
 
-fn lives(process: u32) -> bool {
+fn is_alive(process: u32) -> bool {
     std::fs::read_to_string(format!("/proc/{process}/stat"))
         .is_ok_and(|stat| stat.rsplit_once(')').is_some_and(|(_, rest)| !rest.starts_with(" Z")))
 }
@@ -111,7 +111,7 @@ fn lives(process: u32) -> bool {
 async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
     let node = 1;
     let mut world = World::start_with(&Policy::default(), async |cluster| prepare(cluster, node).await).await;
-    let (case, sent) = world.case_that_asks("extract").await;
+    let (case, sent) = world.case_with_request("extract").await;
     let exchange = world.ended(&case, "answered").await;
     let read = okno_client::v1::GetMessageBodyRequest { case_id: case, body: exchange.received, read: None };
     assert_eq!(
@@ -124,14 +124,14 @@ async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
     let parent = world.cluster.pid(node).expect("it runs");
     let first = connector_of(parent).expect("a connector");
     signal_child(first, libc::SIGKILL);
-    let (case, _) = world.case_that_asks("extract").await;
+    let (case, _) = world.case_with_request("extract").await;
     world.ended(&case, "answered").await;
     let second = connector_of(parent).expect("another one");
     assert_ne!(first, second);
 
     // A paused connector's stream is closed as silent; work continues when it resumes.
     signal_child(second, libc::SIGSTOP);
-    let (case, _) = world.case_that_asks("extract").await;
+    let (case, _) = world.case_with_request("extract").await;
     eventually("the silent stream is ended", SOON, async || {
         let attached = world.show().await.connectors;
         if attached.is_empty() { Ok(()) } else { Err(attached) }
@@ -139,7 +139,7 @@ async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
     .await;
     signal_child(second, libc::SIGCONT);
     world.ended(&case, "answered").await;
-    assert_eq!(world.figures().await.ended_total, 3);
+    assert_eq!(world.stats().await.ended_total, 3);
 
     // The connector exits with its node, whether the node is killed or terminated.
     let last = connector_of(parent).expect("it runs");
@@ -148,7 +148,7 @@ async fn a_local_connector_is_kept_running_and_ends_with_its_node() {
         eventually(
             "the connector is gone",
             SOON,
-            async || if lives(process) { Err(process) } else { Ok(()) },
+            async || if is_alive(process) { Err(process) } else { Ok(()) },
         )
         .await;
     };

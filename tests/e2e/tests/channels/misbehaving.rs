@@ -2,8 +2,8 @@
 //! nothing is lost and nobody else is slowed.
 
 use super::support::{
-    CHANNEL, Good, Policy, Raw, World, acknowledge, answer_to, complete, echo, name, pull, pulled, reason,
-    say_too_much, settle,
+    CHANNEL, Policy, RawConnector, SdkConnector, World, acknowledge, answer_to, complete, echo, name, pull,
+    pulled, reason, send_oversized, settle,
 };
 use okno_client::v1 as proto;
 use proto::attach_connector_request::Message as Up;
@@ -13,8 +13,8 @@ use std::time::{Duration, Instant};
 async fn a_lying_connector_is_refused_and_the_message_is_answered_once() {
     // The connector never acknowledges its deliveries, so a long timeout lets it hold them.
     let world = World::start(&Policy { ack_ms: 60_000, ..Policy::default() }).await;
-    let (case, sent) = world.case_that_asks("extract").await;
-    let (other_case, _) = world.case_that_asks("extract").await;
+    let (case, sent) = world.case_with_request("extract").await;
+    let (other_case, _) = world.case_with_request("extract").await;
     world.waiting(2).await;
     let liar = world.connector("egrn-1");
     let mut two = liar.call(pull(2, 20_000)).await.unwrap().deliveries;
@@ -54,7 +54,7 @@ async fn a_lying_connector_is_refused_and_the_message_is_answered_once() {
     let flood = settle(vec![complete(own, &vec![b'x'; 900_000])]);
     assert_eq!(liar.call(flood).await.unwrap_err().reason(), "BODY_TOO_LARGE");
     let certificate = world.certificate("egrn-1");
-    let huge = say_too_much(&world.cluster, &certificate, own, 100 * 1024 * 1024).await;
+    let huge = send_oversized(&world.cluster, &certificate, own, 100 * 1024 * 1024).await;
     assert_eq!(huge.code(), tonic::Code::InvalidArgument, "{huge:?}");
     assert_eq!(reason(&huge), "MESSAGE_TOO_LARGE");
     assert!(began.elapsed() < Duration::from_secs(30), "a refusal, not a wait: {:?}", began.elapsed());
@@ -78,19 +78,19 @@ async fn a_lying_connector_is_refused_and_the_message_is_answered_once() {
     );
     liar.call(settle(vec![complete(other, b"")])).await.unwrap();
     world.ended(&other_case, "answered").await;
-    assert_eq!(world.figures().await.ended_total, 2);
+    assert_eq!(world.stats().await.ended_total, 2);
 }
 
 #[tokio::test]
 async fn one_that_floods_or_attaches_in_a_loop_slows_nobody() {
     let world = World::start(&Policy::default()).await;
     let node = world.cluster.follower().await;
-    let good = Good::start(&world.connector("egrn-2"), "good", echo);
+    let good = SdkConnector::start(&world.connector("egrn-2"), "good", echo);
     // It attaches again and again: after some times it is told to wait.
     let looping = world.connector_at(node, "egrn-1");
     let mut refused = None;
     for n in 0..40 {
-        match Raw::try_attach(&looping, &format!("loop-{n}"), 0).await {
+        match RawConnector::try_attach(&looping, &format!("loop-{n}"), 0).await {
             Ok(stream) => drop(stream),
             Err(error) => {
                 refused = Some(error.reason().to_owned());
@@ -111,7 +111,7 @@ async fn one_that_floods_or_attaches_in_a_loop_slows_nobody() {
 
     // Meanwhile others are served: a case goes through in ordinary time.
     let began = Instant::now();
-    let (case, _) = world.case_that_asks("extract").await;
+    let (case, _) = world.case_with_request("extract").await;
     world.ended(&case, "answered").await;
     assert!(began.elapsed() < Duration::from_secs(20), "{:?}", began.elapsed());
     good.end().await;
@@ -122,16 +122,16 @@ async fn a_stream_that_breaks_its_rules_is_ended_with_a_reason() {
     let world = World::start(&Policy::default()).await;
     let connector = world.connector("egrn-1");
     // Hello twice.
-    let raw = Raw::attach(&connector, "twice", 0).await;
-    raw.say(Up::Hello(proto::ConnectorHello { channel: CHANNEL.into(), ..Default::default() })).await;
+    let raw = RawConnector::attach(&connector, "twice", 0).await;
+    raw.send(Up::Hello(proto::ConnectorHello { channel: CHANNEL.into(), ..Default::default() })).await;
     assert_eq!(reason(&raw.end().await), "FIELD_INVALID");
     // Another stream of the same instance: the newer one stays, on this node or another.
     let leader = world.cluster.leader().await;
     let follower = world.cluster.follower().await;
-    let older = Raw::attach(&world.connector_at(leader, "egrn-1"), "same", 0).await;
-    let newer = Raw::attach(&world.connector_at(leader, "egrn-1"), "same", 0).await;
+    let older = RawConnector::attach(&world.connector_at(leader, "egrn-1"), "same", 0).await;
+    let newer = RawConnector::attach(&world.connector_at(leader, "egrn-1"), "same", 0).await;
     assert_eq!(reason(&beating_to_the_end(older).await), "CONNECTOR_REPLACED");
-    let mut elsewhere = Raw::attach(&world.connector_at(follower, "egrn-1"), "same", 1).await;
+    let mut elsewhere = RawConnector::attach(&world.connector_at(follower, "egrn-1"), "same", 1).await;
     let (_, replaced) = tokio::join!(
         // Both send heartbeats, or their streams would be closed as silent.
         async { tokio::time::timeout(Duration::from_secs(8), elsewhere.delivery()).await },
@@ -139,34 +139,34 @@ async fn a_stream_that_breaks_its_rules_is_ended_with_a_reason() {
     );
     assert_eq!(reason(&replaced), "CONNECTOR_REPLACED");
     // A connector that sends nothing is disconnected.
-    let silent = Raw::attach(&connector, "silent", 1).await;
+    let silent = RawConnector::attach(&connector, "silent", 1).await;
     assert_eq!(reason(&silent.end().await), "CONNECTOR_SILENT");
 
     // Excessive credit does not raise the limit on deliveries in flight.
-    let cases = super::support::all((0..3).map(|_| world.case_that_asks("side"))).await;
-    let mut greedy = Raw::attach(&connector, "greedy", u32::MAX).await;
+    let cases = super::support::all((0..3).map(|_| world.case_with_request("side"))).await;
+    let mut greedy = RawConnector::attach(&connector, "greedy", u32::MAX).await;
     for _ in &cases {
         let delivery = greedy.delivery().await;
         let settled = settle(vec![complete(&delivery, b"")]);
         greedy
-            .say(Up::Acknowledgement(proto::ConnectorAcknowledgement { deliveries: vec![name(&delivery)] }))
+            .send(Up::Acknowledgement(proto::ConnectorAcknowledgement { deliveries: vec![name(&delivery)] }))
             .await;
         connector.call(settled).await.unwrap();
     }
     // Deliveries settled by unary calls are no longer pending on the stream, so it ends after a goodbye.
-    greedy.say(Up::Goodbye(proto::ConnectorGoodbye {})).await;
+    greedy.send(Up::Goodbye(proto::ConnectorGoodbye {})).await;
     assert_eq!(beating_to_the_end(greedy).await.code(), tonic::Code::Ok);
     for (case, _) in &cases {
         world.ended(case, "answered").await;
     }
-    let (last, _) = world.case_that_asks("side").await;
+    let (last, _) = world.case_with_request("side").await;
     let delivery = pulled(&connector).await;
     connector.call(settle(vec![complete(&delivery, b"")])).await.unwrap();
     world.ended(&last, "answered").await;
 }
 
 /// Keeps a stream alive until it is ended.
-async fn beating_to_the_end(mut raw: Raw) -> tonic::Status {
+async fn beating_to_the_end(mut raw: RawConnector) -> tonic::Status {
     let mut beat = tokio::time::interval(Duration::from_millis(200));
     loop {
         tokio::select! {

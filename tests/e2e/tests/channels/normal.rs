@@ -1,8 +1,8 @@
 //! Tests the normal operation of channels, in every mode that a connector can use.
 
 use super::support::{
-    CHANNEL, CONNECTORS, Good, Policy, SOON, World, acknowledge, all, answer_to, complete, echo, install,
-    module, pull, settle,
+    CHANNEL, CONNECTORS, Policy, SOON, SdkConnector, World, acknowledge, all, answer_to, complete, echo,
+    install, module, pull, settle,
 };
 use okno_client::v1 as proto;
 use okno_connectors::Verdict;
@@ -15,9 +15,9 @@ use std::{collections::BTreeSet, time::Duration};
 #[tokio::test]
 async fn a_case_asks_a_connector_answers_and_the_case_goes_on() {
     let world = World::start(&Policy::default()).await;
-    let (case, sent) = world.case_that_asks("extract").await;
+    let (case, sent) = world.case_with_request("extract").await;
     assert_eq!(world.officer.case(&case).await.unwrap().state(), proto::CaseState::Interagency, "it waits");
-    let connector = Good::start(&world.connector("egrn-1"), "one", echo);
+    let connector = SdkConnector::start(&world.connector("egrn-1"), "one", echo);
     let exchange = world.ended(&case, "answered").await;
     assert_eq!((exchange.channel.as_str(), exchange.kind.as_str()), (CHANNEL, "extract"));
     assert_eq!(exchange.message_id, format!("{case}.1"));
@@ -37,7 +37,7 @@ async fn a_case_asks_a_connector_answers_and_the_case_goes_on() {
         }
     }
     // Another case's messages are not read through this one.
-    let (other, _) = world.case_that_asks("side").await;
+    let (other, _) = world.case_with_request("side").await;
     let request =
         proto::GetMessageBodyRequest { case_id: other.clone(), body: exchange.received.clone(), read: None };
     assert_eq!(world.officer.call(request).await.unwrap_err().reason(), "FIELD_INVALID");
@@ -56,15 +56,15 @@ async fn a_case_asks_a_connector_answers_and_the_case_goes_on() {
     .await;
     assert_eq!((attached[0].connector.as_str(), attached[0].instance.as_str()), ("egrn-1", "one"));
     connector.end().await;
-    let figures = world.figures().await;
-    assert_eq!((figures.live, figures.dead, figures.ended_total), (0, 0, 2));
+    let stats = world.stats().await;
+    assert_eq!((stats.live, stats.dead, stats.ended_total), (0, 0, 2));
     world.cluster.assert_alike().await;
 }
 
 #[tokio::test]
 async fn several_messages_are_taken_completed_and_committed_in_one_call() {
     let world = World::start(&Policy::default()).await;
-    let cases = all((0..6).map(|_| world.case_that_asks("extract"))).await;
+    let cases = all((0..6).map(|_| world.case_with_request("extract"))).await;
     world.waiting(6).await;
     let connector = world.connector("egrn-1");
     let first = connector.call(pull(4, 20_000)).await.unwrap();
@@ -98,15 +98,15 @@ async fn several_messages_are_taken_completed_and_committed_in_one_call() {
     // A pull on an empty channel waits for the requested time and returns nothing.
     let empty = connector.call(pull(1, 100)).await.unwrap();
     assert!(empty.deliveries.is_empty() && empty.state.is_some());
-    assert_eq!(world.figures().await.handed_total, 6);
+    assert_eq!(world.stats().await.handed_total, 6);
 }
 
 #[tokio::test]
 async fn pushes_and_pulls_share_one_backlog() {
     let world = World::start(&Policy::default()).await;
-    let good = Good::start(&world.connector("egrn-1"), "push", echo);
+    let good = SdkConnector::start(&world.connector("egrn-1"), "push", echo);
     let puller = world.connector("egrn-2");
-    let cases = all((0..12).map(|_| world.case_that_asks("extract"))).await;
+    let cases = all((0..12).map(|_| world.case_with_request("extract"))).await;
     // The puller gets what the stream leaves.
     let mut pulled = BTreeSet::new();
     loop {
@@ -131,9 +131,10 @@ async fn pushes_and_pulls_share_one_backlog() {
 #[tokio::test]
 async fn failures_are_tried_again_buried_and_redriven_by_an_operator() {
     let world = World::start(&Policy { attempts: 3, ..Policy::default() }).await;
-    let down =
-        Good::start(&world.connector("egrn-1"), "down", |_| (Duration::ZERO, Verdict::fail("нет связи")));
-    let (case, _) = world.case_that_asks("extract").await;
+    let down = SdkConnector::start(&world.connector("egrn-1"), "down", |_| {
+        (Duration::ZERO, Verdict::fail("нет связи"))
+    });
+    let (case, _) = world.case_with_request("extract").await;
     let dead = eventually("the message is buried", SOON, async || {
         let request = proto::ListDeadLettersRequest { channel: CHANNEL.into(), ..Default::default() };
         let letters = world.cluster.admin().call(request).await.unwrap().letters;
@@ -145,7 +146,7 @@ async fn failures_are_tried_again_buried_and_redriven_by_an_operator() {
     down.end().await;
 
     // Through the command line, as an operator does it.
-    let told = |arguments: &[&str]| {
+    let run_ok = |arguments: &[&str]| {
         let mut command = bare(&sibling("oknoctl"));
         let output = command.arg("--config").arg(&world.cluster.file.context).args(arguments).output();
         let output = output.expect("oknoctl can be started");
@@ -154,25 +155,25 @@ async fn failures_are_tried_again_buried_and_redriven_by_an_operator() {
         assert!(output.status.success(), "{arguments:?}: {errors}");
         text
     };
-    assert!(told(&["channel", "list"]).contains(CHANNEL));
-    assert!(told(&["channel", "dead-letters", CHANNEL]).contains("нет связи"));
+    assert!(run_ok(&["channel", "list"]).contains(CHANNEL));
+    assert!(run_ok(&["channel", "dead-letters", CHANNEL]).contains("нет связи"));
     let json: serde_json::Value =
-        serde_json::from_str(&told(&["-o", "json", "channel", "dead-letters", CHANNEL])).unwrap();
+        serde_json::from_str(&run_ok(&["-o", "json", "channel", "dead-letters", CHANNEL])).unwrap();
     assert_eq!(json["letters"][0]["message_id"], dead[0].message_id.as_str());
-    assert!(told(&["channel", "pause", CHANNEL, "--reason", "работы"]).contains("работы"));
-    assert!(told(&["channel", "redrive", CHANNEL, "--oldest", "64"]).starts_with("1 dead letters"));
-    let shown = told(&["channel", "show", CHANNEL]);
-    assert!(shown.contains("paused") && shown.contains("[channel.lease]"), "{shown}");
+    assert!(run_ok(&["channel", "pause", CHANNEL, "--reason", "работы"]).contains("работы"));
+    assert!(run_ok(&["channel", "redrive", CHANNEL, "--oldest", "64"]).starts_with("1 dead letters"));
+    let printed = run_ok(&["channel", "show", CHANNEL]);
+    assert!(printed.contains("paused") && printed.contains("[channel.lease]"), "{printed}");
 
     // Paused, nothing leaves; resumed, it does.
-    let good = Good::start(&world.connector("egrn-2"), "good", echo);
+    let good = SdkConnector::start(&world.connector("egrn-2"), "good", echo);
     world.waiting(1).await;
     assert!(good.seen().is_empty());
-    told(&["channel", "resume", CHANNEL]);
+    run_ok(&["channel", "resume", CHANNEL]);
     world.ended(&case, "answered").await;
     // Drained, it takes no more: the request is answered with the refusal.
-    assert!(told(&["channel", "drain", CHANNEL]).contains("0 messages are left"));
-    let (late, _) = world.case_that_asks("side").await;
+    assert!(run_ok(&["channel", "drain", CHANNEL]).contains("0 messages are left"));
+    let (late, _) = world.case_with_request("side").await;
     assert_eq!(world.ended(&late, "refused").await.reason, "CHANNEL_DRAINING");
     good.end().await;
 }
@@ -180,7 +181,7 @@ async fn failures_are_tried_again_buried_and_redriven_by_an_operator() {
 #[tokio::test]
 async fn letters_come_once_and_are_routed_or_parked() {
     let world = World::start(&Policy::default()).await;
-    let (case, _) = world.case_that_asks("side").await;
+    let (case, _) = world.case_with_request("side").await;
     let connector = world.connector("egrn-1");
     let letter = |outside_id: &str, about: &str, body: &str| proto::NewLetter {
         outside_id: outside_id.into(),
@@ -248,13 +249,13 @@ async fn a_module_is_installed_changed_and_refused_by_its_file() {
     let mut dry = install(&text.replace("rosreestr.rights", "nobody.knows"));
     dry.dry_run = true;
     assert_eq!(admin.call(dry).await.unwrap_err().reason(), "CATALOGUE_INVALID");
-    assert_eq!(world.figures().await.version, 2);
+    assert_eq!(world.stats().await.version, 2);
     // An officer installs nothing, and a connector the settings do not name gets nothing.
     assert_eq!(world.officer.call(install(&text)).await.unwrap_err().reason(), "ACCESS_DENIED");
     let stranger = world.connector("stranger");
     let refused = stranger.call(pull(1, 0)).await.unwrap_err();
     assert_eq!(refused.reason(), "CHANNEL_FOREIGN");
-    let (case, _) = world.case_that_asks("side").await;
+    let (case, _) = world.case_with_request("side").await;
     let held = world.connector(CONNECTORS[0]);
     let delivery = super::support::pulled(&held).await;
     let lying = stranger.call(settle(vec![complete(&delivery, b"")])).await.unwrap_err();

@@ -55,7 +55,7 @@ fn oknoctl(world: &World, arguments: &[&str]) -> Output {
 }
 
 /// Runs `oknoctl`, which must succeed, and returns its standard output.
-fn told(world: &World, arguments: &[&str]) -> String {
+fn run_ok(world: &World, arguments: &[&str]) -> String {
     let output = oknoctl(world, arguments);
     assert!(output.status.success(), "{arguments:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("text")
@@ -78,7 +78,7 @@ async fn recorded(world: &World, what: [&str; 3]) {
 #[tokio::test]
 async fn a_parked_letter_is_read_by_whoever_is_to_place_it_and_by_nobody_else() {
     let world = World::start(&Policy::default()).await;
-    let (case, _) = world.case_that_asks("side").await;
+    let (case, _) = world.case_with_request("side").await;
     let bytes = "Уведомление: заявитель отозвал согласие.\n".as_bytes();
     let binary = [0_u8, 1, 2, 0x1b, b'[', 0xff];
     let bring = proto::BringLettersRequest {
@@ -131,13 +131,16 @@ async fn a_parked_letter_is_read_by_whoever_is_to_place_it_and_by_nobody_else() 
     assert_eq!(reason(world.officer.call(nothing).await), "FIELD_INVALID");
 
     // Through the command line: as text, or saved as it came, into a file that was not there.
-    let shown = told(&world, &["channel", "letter", CHANNEL, &first.to_string()]);
-    assert!(shown.contains("отозвал согласие") && shown.contains(&hex::encode(&sha256)), "{shown}");
-    let shown = told(&world, &["channel", "letter", CHANNEL, &second.to_string()]);
-    assert!(shown.contains("--out") && !shown.contains('\u{1b}'), "nothing steers the terminal: {shown}");
+    let printed = run_ok(&world, &["channel", "letter", CHANNEL, &first.to_string()]);
+    assert!(printed.contains("отозвал согласие") && printed.contains(&hex::encode(&sha256)), "{printed}");
+    let printed = run_ok(&world, &["channel", "letter", CHANNEL, &second.to_string()]);
+    assert!(
+        printed.contains("--out") && !printed.contains('\u{1b}'),
+        "nothing steers the terminal: {printed}"
+    );
     let file = world.cluster.scratch().join("letter.bin");
     let saved = ["channel", "letter", CHANNEL, &second.to_string(), "--out", &file.to_string_lossy()];
-    assert!(told(&world, &saved).contains("6 bytes"));
+    assert!(run_ok(&world, &saved).contains("6 bytes"));
     assert_eq!(std::fs::read(&file).unwrap(), binary);
     assert_eq!(oknoctl(&world, &saved).status.code(), Some(2), "it overwrites nothing");
 
@@ -175,7 +178,7 @@ async fn a_parked_letter_is_read_by_whoever_is_to_place_it_and_by_nobody_else() 
 #[tokio::test]
 async fn what_came_with_failed_attempts_is_kept_listed_and_proven() {
     let world = World::start(&Policy { attempts: 3, ..Policy::default() }).await;
-    let (case, _) = world.case_that_asks("extract").await;
+    let (case, _) = world.case_with_request("extract").await;
     let connector = world.connector("egrn-1");
     let fail = |body: &'static [u8]| proto::FailMessage {
         reason: "HTTP 503".into(),
@@ -202,27 +205,27 @@ async fn what_came_with_failed_attempts_is_kept_listed_and_proven() {
     }
     recorded(&world, ["GetChannelBody", "admin/dev", &dead.message_id]).await;
     let number = dead.received[1].number.to_string();
-    assert!(told(&world, &["channel", "dead-letters", CHANNEL]).contains("RECEIVED"));
-    let shown = told(&world, &["channel", "attempt", CHANNEL, &dead.message_id, &number]);
-    assert!(shown.contains("bad gateway"), "{shown}");
+    assert!(run_ok(&world, &["channel", "dead-letters", CHANNEL]).contains("RECEIVED"));
+    let printed = run_ok(&world, &["channel", "attempt", CHANNEL, &dead.message_id, &number]);
+    assert!(printed.contains("bad gateway"), "{printed}");
     // Dead letters span all offices, so only those who redrive them and auditors may read them.
     assert_eq!(reason(world.officer.call(list.clone()).await), "ACCESS_DENIED");
     assert_eq!(reason(world.officer.call(attempt(&dead.message_id, 1)).await), "ACCESS_DENIED");
-    let keeper = person(&world, "keeper", "administrator").await;
-    assert_eq!(keeper.call(list.clone()).await.unwrap().letters.len(), 1);
-    assert_eq!(reason(keeper.call(attempt("nobody.1", 1)).await), "MESSAGE_UNKNOWN");
-    assert_eq!(reason(keeper.call(attempt(&dead.message_id, 77)).await), "FIELD_INVALID");
+    let administrator = person(&world, "keeper", "administrator").await;
+    assert_eq!(administrator.call(list.clone()).await.unwrap().letters.len(), 1);
+    assert_eq!(reason(administrator.call(attempt("nobody.1", 1)).await), "MESSAGE_UNKNOWN");
+    assert_eq!(reason(administrator.call(attempt(&dead.message_id, 77)).await), "FIELD_INVALID");
 
     // After a discard, the bodies belong to the case, as an answer would.
     let discard = ["channel", "discard", CHANNEL, &dead.message_id, "--reason", "служба закрыта"];
-    assert!(told(&world, &discard).starts_with("1 dead letters"));
+    assert!(run_ok(&world, &discard).starts_with("1 dead letters"));
     let exchange = world.ended(&case, "discarded").await;
     assert_eq!(exchange.others, dead.received);
     for (body, page) in exchange.others.into_iter().zip([pages[0], pages[2]]) {
         let read = proto::GetMessageBodyRequest { case_id: case.clone(), body: Some(body), read: None };
         assert_eq!(&world.officer.call(read).await.unwrap().body[..], page);
     }
-    assert_eq!(reason(keeper.call(attempt(&dead.message_id, 1)).await), "MESSAGE_UNKNOWN");
+    assert_eq!(reason(administrator.call(attempt(&dead.message_id, 1)).await), "MESSAGE_UNKNOWN");
     world.cluster.assert_alike().await;
 }
 

@@ -4,8 +4,8 @@
 use okno_client::v1 as proto;
 use okno_connectors::{Handler, Message, Setup, Verdict, Work};
 pub use okno_e2e::channel::{
-    CHANNEL, CONNECTORS, Policy, Raw, SOON, acknowledge, answer_to, complete, install, module, name, pull,
-    pulled, reason, request, say_too_much, settle,
+    CHANNEL, CONNECTORS, Policy, RawConnector, SOON, acknowledge, answer_to, complete, install, module, name,
+    pull, pulled, reason, request, send_oversized, settle,
 };
 use okno_e2e::{
     channel,
@@ -68,13 +68,13 @@ impl World {
     }
 
     /// Creates an accepted case that has sent a request with a unique body. Returns the case id and the body.
-    pub async fn case_that_asks(&self, code: &str) -> (String, Vec<u8>) {
+    pub async fn case_with_request(&self, code: &str) -> (String, Vec<u8>) {
         let visitor = {
             let mut visitors = self.visitors.lock().expect("a number");
             *visitors += 1;
             *visitors
         };
-        channel::case_that_asks(&self.officer, visitor, code).await.expect("the channel is asked")
+        channel::case_with_request(&self.officer, visitor, code).await.expect("the channel is asked")
     }
 
     pub async fn exchanges(&self, case: &str) -> proto::ListExchangesResponse {
@@ -95,15 +95,15 @@ impl World {
         self.cluster.admin().call(request).await.expect("the channel")
     }
 
-    pub async fn figures(&self) -> proto::ChannelFigures {
+    pub async fn stats(&self) -> proto::ChannelFigures {
         self.show().await.figures.expect("figures")
     }
 
     /// Waits until the channel has so many messages that are not dead.
     pub async fn waiting(&self, count: u32) {
         eventually(&format!("{count} messages in the backlog"), SOON, async || {
-            let figures = self.figures().await;
-            if figures.live == count { Ok(()) } else { Err(figures) }
+            let stats = self.stats().await;
+            if stats.live == count { Ok(()) } else { Err(stats) }
         })
         .await;
     }
@@ -112,41 +112,41 @@ impl World {
 // ---- a connector on the SDK ----
 
 /// A test connector's behaviour: the processing time and verdict for each message.
-type Does = Arc<dyn Fn(&Message) -> (Duration, Verdict) + Send + Sync>;
+type Behaviour = Arc<dyn Fn(&Message) -> (Duration, Verdict) + Send + Sync>;
 
 struct Worker {
-    does: Does,
+    behaviour: Behaviour,
     seen: Arc<Mutex<BTreeMap<String, u32>>>,
 }
 
 impl Handler for Worker {
     async fn handle(&self, message: Message, _work: Work) -> Verdict {
         *self.seen.lock().expect("counts").entry(message.id.clone()).or_insert(0) += 1;
-        let (takes, verdict) = (self.does)(&message);
+        let (takes, verdict) = (self.behaviour)(&message);
         tokio::time::sleep(takes).await;
         verdict
     }
 }
 
 /// A running connector on the SDK.
-pub struct Good {
+pub struct SdkConnector {
     stop: CancellationToken,
     task: JoinHandle<()>,
     /// Message id → times it was handed to the handler.
     pub seen: Arc<Mutex<BTreeMap<String, u32>>>,
 }
 
-impl Good {
+impl SdkConnector {
     pub fn start(
         desk: &Desk,
         instance: &str,
-        does: impl Fn(&Message) -> (Duration, Verdict) + Send + Sync + 'static,
+        behaviour: impl Fn(&Message) -> (Duration, Verdict) + Send + Sync + 'static,
     ) -> Self {
         let stop = CancellationToken::new();
         let seen: Arc<Mutex<BTreeMap<String, u32>>> = Arc::default();
         let mut setup = Setup::new(CHANNEL, "test");
         setup.instance = instance.to_owned();
-        let worker = Worker { does: Arc::new(does), seen: seen.clone() };
+        let worker = Worker { behaviour: Arc::new(behaviour), seen: seen.clone() };
         let task = tokio::spawn(okno_connectors::run(desk.client.clone(), setup, worker, stop.clone()));
         Self { stop, task, seen }
     }

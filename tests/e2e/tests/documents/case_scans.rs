@@ -27,7 +27,7 @@ async fn scan(desk: &Desk, case: &str) -> proto::Scan {
 #[tokio::test]
 async fn scans_become_one_certified_document_that_outlives_the_leader() {
     let mut cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let officer = cluster.officer();
     let case_id = officer.open(1).await.unwrap();
     let document = officer.add(&case_id, "0000 000001").await.unwrap();
@@ -46,8 +46,8 @@ async fn scans_become_one_certified_document_that_outlives_the_leader() {
 
     // Move the last page to the front and rotate it.
     let last = format!("{}:-90", added.pages.len());
-    let said = oknoctl(&cluster, &["scan", "arrange", &case_id, &document.to_string(), &last, "1"]).await;
-    assert_eq!(said.code, 0, "{said:?}");
+    let output = oknoctl(&cluster, &["scan", "arrange", &case_id, &document.to_string(), &last, "1"]).await;
+    assert_eq!(output.code, 0, "{output:?}");
     let pages = scan(&officer, &case_id).await.pages;
     let pages: Vec<_> = pages.iter().map(|page| (&page.file, page.page, page.turn)).collect();
     assert_eq!(pages, [(&jpeg.id, 1, 270), (&tiff.id, 1, 0)]);
@@ -77,16 +77,17 @@ async fn scans_become_one_certified_document_that_outlives_the_leader() {
     assert!(officer.client.download_file(&whole.id).await.unwrap().1.starts_with(b"%PDF-"));
 
     // Files that the case refers to are retained; unreferenced files have an expiry date.
-    let goes = async |id: &str| {
+    let expiry = async |id: &str| {
         officer.call(proto::GetFileRequest { id: id.into(), ..Default::default() }).await.unwrap().goes_at
     };
-    eventually("the case holds its files", SOON, async || goes(&whole.id).await.map_or(Ok(()), Err)).await;
-    assert!(goes(&late.id).await.is_some());
+    eventually("the case holds its files", SOON, async || expiry(&whole.id).await.map_or(Ok(()), Err)).await;
+    assert!(expiry(&late.id).await.is_some());
 
     let stranger = cluster.desk("operator", &people::writer(0));
     assert_eq!(stranger.call(compose).await.unwrap_err().reason(), "OFFICE_FOREIGN");
     let request = proto::GetCaseHistoryRequest { case_id: case_id.clone(), ..Default::default() };
     let events = officer.call(request).await.unwrap().events;
-    let told = events.iter().find(|event| event.kind == "scan_certified").expect("it stands in the history");
-    assert_eq!(told.details["whole"], whole.id);
+    let certified_event =
+        events.iter().find(|event| event.kind == "scan_certified").expect("it stands in the history");
+    assert_eq!(certified_event.details["whole"], whole.id);
 }

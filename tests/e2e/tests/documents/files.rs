@@ -14,19 +14,19 @@ use okno_e2e::{
 use std::{fmt::Debug, io::Cursor, path::PathBuf, time::Duration};
 
 const SOON: Duration = Duration::from_secs(120);
-const WORDS: &str = "a line of a made-up paper";
+const PLAIN_TEXT: &str = "a line of a made-up paper";
 
 async fn cluster(plan: Plan) -> Cluster {
     let mut cluster = Cluster::prepare_as(&plan);
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     cluster
 }
 
-fn paper(number: u32, size: usize) -> Vec<u8> {
-    let page: String = (0..2_000).map(|line| format!("{WORDS} {number}.{line}\n")).collect();
+fn text_file(number: u32, size: usize) -> Vec<u8> {
+    let page: String = (0..2_000).map(|line| format!("{PLAIN_TEXT} {number}.{line}\n")).collect();
     let mut bytes = page.as_bytes().repeat(size / page.len() + 1);
     bytes.truncate(size);
     bytes
@@ -65,7 +65,7 @@ fn get(id: &str) -> proto::GetFileRequest {
     proto::GetFileRequest { id: id.into(), ..Default::default() }
 }
 
-fn copy(cluster: &Cluster, node: u64, id: &str) -> PathBuf {
+fn replica_path(cluster: &Cluster, node: u64, id: &str) -> PathBuf {
     cluster.entry(node).data.join("blobs").join(&id[..2]).join(id)
 }
 
@@ -73,14 +73,14 @@ fn key_of(cluster: &Cluster, node: u64) -> PathBuf {
     cluster.entry(node).peer.key.with_file_name("files.key")
 }
 
-async fn lies_on(cluster: &Cluster, nodes: &[u64], id: &str) {
+async fn wait_stored_on(cluster: &Cluster, nodes: &[u64], id: &str) {
     eventually("every node has the file", SOON, async || {
-        nodes.iter().find(|node| !copy(cluster, **node, id).exists()).map_or(Ok(()), Err)
+        nodes.iter().find(|node| !replica_path(cluster, **node, id).exists()).map_or(Ok(()), Err)
     })
     .await;
 }
 
-async fn stands(
+async fn wait_status(
     cluster: &Cluster,
     node: u64,
     what: &str,
@@ -127,7 +127,7 @@ fn flip(path: &std::path::Path) -> Vec<u8> {
 async fn an_upload_that_stops_at_99_percent_goes_on_and_nothing_lies_plain() {
     let mut cluster = cluster(Plan::of(3)).await;
     let node = cluster.follower().await;
-    let (officer, bytes) = (cluster.desk_at(node, "operator", people::OFFICER), paper(1, 1_000_000));
+    let (officer, bytes) = (cluster.desk_at(node, "operator", people::OFFICER), text_file(1, 1_000_000));
     let first = upload("first", &bytes);
     for (number, data) in bytes[..990_000].chunks(110_000).enumerate() {
         assert_eq!(piece(&officer, &first, number * 110_000, data).await.unwrap(), (number + 1) * 110_000);
@@ -140,20 +140,20 @@ async fn an_upload_that_stops_at_99_percent_goes_on_and_nothing_lies_plain() {
     let other = cluster.ids().into_iter().find(|id| *id != node).unwrap();
     assert_eq!(piece(&cluster.desk_at(other, "operator", people::OFFICER), &first, 0, &[]).await.unwrap(), 0);
     assert_eq!(piece(&cluster.desk_at(node, "portal", "region"), &first, 0, &[]).await.unwrap(), 0);
-    let left = paper(2, 300_000);
+    let left = text_file(2, 300_000);
     piece(&officer, &upload("left", &left), 0, &left[..200_000]).await.unwrap();
 
     restart(&mut cluster, node).await;
-    let mut heard = Vec::new();
-    let sent = officer.client.upload_from(first.clone(), "", Cursor::new(&bytes), |at| heard.push(at));
+    let mut progress = Vec::new();
+    let sent = officer.client.upload_from(first.clone(), "", Cursor::new(&bytes), |at| progress.push(at));
     let file = sent.await.unwrap();
-    assert_eq!(heard[0], 990_000, "{heard:?}");
+    assert_eq!(progress[0], 990_000, "{progress:?}");
     assert_eq!((file.size, &*file.name), (1_000_000, "paper.txt"));
     // Finishing is idempotent, for clients that missed the response.
     assert_eq!(officer.call(finish(&first)).await.unwrap().file.as_ref(), Some(&file));
     let known = officer.call(get(&file.id)).await.unwrap();
     assert!(known.holders.len() >= 2 && known.goes_at.is_some(), "{known:?}");
-    assert!(known.holders.iter().all(|holder| copy(&cluster, *holder, &file.id).exists()));
+    assert!(known.holders.iter().all(|holder| replica_path(&cluster, *holder, &file.id).exists()));
     for node in cluster.ids() {
         let reader = cluster.desk_at(node, "operator", people::OFFICER).client;
         assert!(reader.download_file(&file.id).await.unwrap().1 == bytes, "node {node}");
@@ -178,7 +178,7 @@ async fn an_upload_that_stops_at_99_percent_goes_on_and_nothing_lies_plain() {
     );
     let (one, two) = (one.unwrap(), two.unwrap());
     assert_eq!((&one.id, &*one.name, &*one.media_type, one.pages), (&two.id, "один.png", "image/png", 1));
-    lies_on(&cluster, &cluster.ids(), &one.id).await;
+    wait_stored_on(&cluster, &cluster.ids(), &one.id).await;
 
     // The same from the command line.
     let (from, to) = (cluster.scratch().join("scan.png"), cluster.scratch().join("again.png"));
@@ -194,7 +194,7 @@ async fn an_upload_that_stops_at_99_percent_goes_on_and_nothing_lies_plain() {
         let all = walkdir::WalkDir::new(&cluster.entry(node).data).into_iter().flatten();
         for entry in all.filter(|entry| entry.file_type().is_file() && entry.file_name() != "reserve") {
             let found = std::fs::read(entry.path()).unwrap_or_default();
-            assert!(!String::from_utf8_lossy(&found).contains(WORDS), "{entry:?}");
+            assert!(!String::from_utf8_lossy(&found).contains(PLAIN_TEXT), "{entry:?}");
             assert_ne!(entry.file_name(), "files.key");
             sealed += usize::from(found.starts_with(b"OKNOBLB1"));
         }
@@ -202,7 +202,7 @@ async fn an_upload_that_stops_at_99_percent_goes_on_and_nothing_lies_plain() {
     assert_eq!(sealed, 3 * 2 + 1, "two files on each node, and the upload that was left");
 
     // The node receiving an upload is lost midway.
-    let (bytes, anywhere) = (paper(3, 3_000_000), cluster.officer());
+    let (bytes, anywhere) = (text_file(3, 3_000_000), cluster.officer());
     let mut lost = false;
     let sent = anywhere.client.upload_from(upload("on", &bytes), "", Cursor::new(&bytes), |at| {
         let has_it = |node: &u64| {
@@ -233,7 +233,7 @@ async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
     assert_eq!((misnamed.reason(), &*misnamed.problem().details["why"]), ("FILE_REFUSED", "misnamed"));
     assert_eq!(reason(client.upload_file(OFFICE, "пусто.pdf", &[]).await), "FILE_REFUSED");
     assert_eq!(reason(client.upload_file(BUSY_OFFICE, "a.png", &png()).await), "OFFICE_FOREIGN");
-    let small = paper(1, 100);
+    let small = text_file(1, 100);
     let wrong = client.upload_from(upload("w", &small), &"0".repeat(64), Cursor::new(&small), |_| {}).await;
     assert_eq!(reason(wrong), "FILE_HASH_WRONG");
     assert_eq!(reason(piece(&officer, &upload("w", &small), 50, &small).await), "FIELD_INVALID");
@@ -243,15 +243,15 @@ async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
     // Limits are reported before any data is sent.
     let large = proto::Upload { size: (1 << 20) + 1, ..upload("large", &[]) };
     assert_eq!(reason(piece(&officer, &large, 0, &[]).await), "FILE_TOO_LARGE");
-    let own = client.upload_file(OFFICE, "1.txt", &paper(1, 1_000_000)).await.unwrap();
-    let second = client.upload_file(OFFICE, "2.txt", &paper(2, 1_000_000)).await.unwrap();
+    let own = client.upload_file(OFFICE, "1.txt", &text_file(1, 1_000_000)).await.unwrap();
+    let second = client.upload_file(OFFICE, "2.txt", &text_file(2, 1_000_000)).await.unwrap();
     let third = proto::Upload { size: 1_000_000, ..upload("third", &[]) };
     let full = piece(&officer, &third, 0, &[]).await.unwrap_err();
     assert_eq!((full.reason(), &*full.problem().details["brought"]), ("FILES_DAY_FULL", "2000000"));
 
     let (foreign, portal) = (cluster.desk("operator", &people::writer(0)), cluster.desk("portal", "region"));
-    let theirs = foreign.client.upload_file(BUSY_OFFICE, "3.txt", &paper(3, 1_000_000)).await.unwrap();
-    let sent = portal.client.upload_file("", "4.txt", &paper(4, 1_000)).await.unwrap();
+    let theirs = foreign.client.upload_file(BUSY_OFFICE, "3.txt", &text_file(3, 1_000_000)).await.unwrap();
+    let sent = portal.client.upload_file("", "4.txt", &text_file(4, 1_000)).await.unwrap();
     portal.client.download_file(&sent.id).await.unwrap();
     assert_eq!(reason(client.download_file(&sent.id).await), "FILE_UNKNOWN");
     for stranger in [&foreign, &portal, &cluster.desk("connector", "smev")] {
@@ -270,7 +270,7 @@ async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
     cluster.admin().call(channel::install(&channel::module(&Policy::default()))).await.unwrap();
     let case = channel::accepted_case(&officer, 1).await.unwrap();
     let body = format!("<files>{} {}</files>", own.id, theirs.id);
-    officer.call(channel::ask(&case, "extract", body.as_bytes())).await.unwrap();
+    officer.call(channel::outbound_request(&case, "extract", body.as_bytes())).await.unwrap();
     let connector = channel::connector(&cluster, channel::CONNECTORS[0]);
     let delivery = channel::pulled(&connector).await;
     let carried = |id: &str| proto::GetFileRequest {
@@ -293,11 +293,11 @@ async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
     restart(&mut cluster, 1).await;
     alarm(&cluster, "FILES_CLOSED", true).await;
     officer.call(desk::open(OFFICE, 2)).await.unwrap();
-    let ask = proto::UploadPieceRequest { upload: Some(upload("k", &small)), ..Default::default() };
-    assert_eq!(reason(officer.once(ask.clone()).await), "FILES_UNAVAILABLE");
+    let probe = proto::UploadPieceRequest { upload: Some(upload("k", &small)), ..Default::default() };
+    assert_eq!(reason(officer.once(probe.clone()).await), "FILES_UNAVAILABLE");
     std::fs::rename(&away, &key).unwrap();
     alarm(&cluster, "FILES_CLOSED", false).await;
-    assert!(client.download_file(&own.id).await.unwrap().1 == paper(1, 1_000_000));
+    assert!(client.download_file(&own.id).await.unwrap().1 == text_file(1, 1_000_000));
 
     // A disk that is nearly full takes no new upload; what was begun is finished, and everything is read.
     let begun = upload("begun", &small);
@@ -309,7 +309,7 @@ async fn limits_and_wrong_files_are_refused_and_an_id_gives_no_access() {
     }
     restart(&mut cluster, 1).await;
     alarm(&cluster, "DISK_FULL", true).await;
-    assert_eq!(reason(officer.once(ask).await), "DISK_FULL");
+    assert_eq!(reason(officer.once(probe).await), "DISK_FULL");
     let file = client.upload_from(begun, "", Cursor::new(&small), |_| {}).await.unwrap();
     assert_eq!(client.download_file(&file.id).await.unwrap().1, small);
 }
@@ -327,7 +327,7 @@ async fn copies_are_repaired_orphans_go_and_no_member_goes_while_files_would_be_
     // Without a quorum there is no commit: the file stays an orphan.
     cluster.kill(away);
     cluster.kill(third);
-    let small = paper(9, 1_000);
+    let small = text_file(9, 1_000);
     piece(&here, &upload("orphan", &small), 0, &small).await.unwrap();
     piece(&here, &upload("left", &small), 0, &small[..10]).await.unwrap();
     let once = CallOptions { once: true, ..CallOptions::default() };
@@ -337,29 +337,30 @@ async fn copies_are_repaired_orphans_go_and_no_member_goes_while_files_would_be_
     })
     .await;
     let folder = cluster.entry(leader).data.join("blobs");
-    let lying =
+    let stored =
         || walkdir::WalkDir::new(&folder).min_depth(2).into_iter().flatten().map(|entry| entry.into_path());
-    let unwanted: Vec<PathBuf> = lying().collect();
+    let unwanted: Vec<PathBuf> = stored().collect();
     assert!(unwanted.iter().any(|path| !path.starts_with(folder.join("partial"))), "{unwanted:?}");
 
     // A member that was away fetches what it missed.
     cluster.start_node(third);
     cluster.wait_ready().await;
-    let bytes = paper(1, 700_000);
+    let bytes = text_file(1, 700_000);
     let id = officer.client.upload_file(OFFICE, "1.txt", &bytes).await.unwrap().id;
-    assert!(!copy(&cluster, away, &id).exists());
+    assert!(!replica_path(&cluster, away, &id).exists());
     cluster.start_node(away);
     cluster.wait_ready().await;
-    lies_on(&cluster, &[away], &id).await;
+    wait_stored_on(&cluster, &[away], &id).await;
 
     // Corrupt one replica and remove another. The scrubber must find both without a read.
-    let rotten = flip(&copy(&cluster, away, &id));
-    std::fs::remove_file(copy(&cluster, third, &id)).unwrap();
-    stands(&cluster, away, "the rot is found", |status| status.damaged >= 1 && status.lacking == 0).await;
-    assert!(std::fs::read(copy(&cluster, away, &id)).unwrap() != rotten);
-    lies_on(&cluster, &[third], &id).await;
+    let corrupted = flip(&replica_path(&cluster, away, &id));
+    std::fs::remove_file(replica_path(&cluster, third, &id)).unwrap();
+    wait_status(&cluster, away, "the rot is found", |status| status.damaged >= 1 && status.lacking == 0)
+        .await;
+    assert!(std::fs::read(replica_path(&cluster, away, &id)).unwrap() != corrupted);
+    wait_stored_on(&cluster, &[third], &id).await;
     // A read that precedes the scrubber still returns the correct bytes.
-    flip(&copy(&cluster, third, &id));
+    flip(&replica_path(&cluster, third, &id));
     assert!(
         cluster.desk_at(third, "operator", people::OFFICER).client.download_file(&id).await.unwrap().1
             == bytes
@@ -367,23 +368,23 @@ async fn copies_are_repaired_orphans_go_and_no_member_goes_while_files_would_be_
 
     // Rendering a page of a corrupt replica also succeeds.
     let scan = officer.client.upload_file(OFFICE, "scan.png", &png()).await.unwrap().id;
-    lies_on(&cluster, &[third], &scan).await;
-    flip(&copy(&cluster, third, &scan));
+    wait_stored_on(&cluster, &[third], &scan).await;
+    flip(&replica_path(&cluster, third, &scan));
     let page = proto::GetPictureRequest { file: scan, page: 1, ..Default::default() };
     assert!(!cluster.desk_at(third, "operator", people::OFFICER).call(page).await.unwrap().jpeg.is_empty());
 
     // When all replicas are lost, the nodes raise an alarm and keep serving. Uploading the same bytes repairs
     // the file.
-    let gone = paper(2, 5_000);
+    let gone = text_file(2, 5_000);
     let gone_id = officer.client.upload_file(OFFICE, "2.txt", &gone).await.unwrap().id;
-    lies_on(&cluster, &cluster.ids(), &gone_id).await;
+    wait_stored_on(&cluster, &cluster.ids(), &gone_id).await;
     cluster.kill_all();
     for node in cluster.ids() {
-        std::fs::remove_file(copy(&cluster, node, &gone_id)).unwrap();
+        std::fs::remove_file(replica_path(&cluster, node, &gone_id)).unwrap();
     }
     cluster.start_all();
     cluster.wait_ready().await;
-    stands(&cluster, leader, "the file is lost", |status| status.lost_ids == [gone_id.clone()]).await;
+    wait_status(&cluster, leader, "the file is lost", |status| status.lost_ids == [gone_id.clone()]).await;
     alarm(&cluster, "FILES_LOST", true).await;
     assert_eq!(reason(officer.client.download_file(&gone_id).await), "FILE_OUT_OF_REACH");
     officer.client.upload_file(OFFICE, "2.txt", &gone).await.unwrap();
@@ -406,13 +407,13 @@ async fn copies_are_repaired_orphans_go_and_no_member_goes_while_files_would_be_
     assert!(members.contains(&(4, true)), "{members:?}");
     std::fs::remove_file(key_of(&cluster, 4)).unwrap();
     cluster.wait_voter(4, SOON).await;
-    assert!(copy(&cluster, 4, &id).exists() && copy(&cluster, 4, &gone_id).exists());
+    assert!(replica_path(&cluster, 4, &id).exists() && replica_path(&cluster, 4, &gone_id).exists());
 
     eventually("what nothing names is gone", SOON, async || {
         unwanted.iter().find(|path| path.exists()).map_or(Ok(()), Err)
     })
     .await;
-    assert!(copy(&cluster, leader, &id).exists());
+    assert!(replica_path(&cluster, leader, &id).exists());
     cluster.assert_running();
 }
 
@@ -427,7 +428,7 @@ async fn a_file_that_nothing_names_goes_after_two_weeks_and_a_cases_stays() {
         .fold(Launch::default(), |launch, (name, value)| launch.env(&name, value));
     let cluster = cluster(Plan::of(1).launch(1, launch).setting("files", "orphans_kept", "10s")).await;
     let officer = cluster.officer();
-    let unnamed = officer.client.upload_file(OFFICE, "1.txt", &paper(1, 1_000)).await.unwrap().id;
+    let unnamed = officer.client.upload_file(OFFICE, "1.txt", &text_file(1, 1_000)).await.unwrap().id;
     let held = officer.client.upload_file(OFFICE, "2.png", &png()).await.unwrap().id;
     let case_id = officer.open(1).await.unwrap();
     let document = officer.add(&case_id, "д-1").await.unwrap();
@@ -438,7 +439,7 @@ async fn a_file_that_nothing_names_goes_after_two_weeks_and_a_cases_stays() {
     })
     .await;
     let gone = async |id: &str| {
-        let path = copy(&cluster, 1, id);
+        let path = replica_path(&cluster, 1, id);
         eventually("the copy is removed", SOON, async || if path.exists() { Err(&path) } else { Ok(()) })
             .await;
     };
@@ -446,10 +447,10 @@ async fn a_file_that_nothing_names_goes_after_two_weeks_and_a_cases_stays() {
     clock.set(13 * DAY_MS);
     // This orphan sorts last, so once it is removed, the others have been scanned.
     let orphan = "f".repeat(64);
-    std::fs::create_dir_all(copy(&cluster, 1, &orphan).parent().unwrap()).unwrap();
-    std::fs::write(copy(&cluster, 1, &orphan), "no commit names it").unwrap();
+    std::fs::create_dir_all(replica_path(&cluster, 1, &orphan).parent().unwrap()).unwrap();
+    std::fs::write(replica_path(&cluster, 1, &orphan), "no commit names it").unwrap();
     gone(&orphan).await;
-    assert!(copy(&cluster, 1, &unnamed).exists());
+    assert!(replica_path(&cluster, 1, &unnamed).exists());
 
     clock.set(15 * DAY_MS);
     gone(&unnamed).await;
@@ -470,15 +471,15 @@ async fn a_file_of_100_mb_takes_at_most_8_mb_of_a_nodes_memory() {
     let officer = cluster.officer();
     let there_and_back = async |bytes: &[u8]| {
         let id = officer.client.upload_file(OFFICE, "plan.txt", bytes).await.unwrap().id;
-        lies_on(&cluster, &cluster.ids(), &id).await;
+        wait_stored_on(&cluster, &cluster.ids(), &id).await;
         assert!(officer.client.download_file(&id).await.unwrap().1 == bytes);
     };
     // Warm up first, because connections and threads use memory regardless of file size.
-    there_and_back(&paper(1, 1_000)).await;
+    there_and_back(&text_file(1, 1_000)).await;
     let pids: Vec<u32> = cluster.ids().into_iter().map(|node| cluster.pid(node).unwrap()).collect();
     let before: Vec<u64> = pids.iter().copied().map(anonymous_kib).collect();
     let mut most = before.clone();
-    let bytes = paper(2, 100_000_000);
+    let bytes = text_file(2, 100_000_000);
     let watch = async {
         loop {
             for (most, pid) in most.iter_mut().zip(&pids) {

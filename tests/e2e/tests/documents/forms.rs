@@ -20,7 +20,7 @@ const SCAN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/samples/page.jpg");
 
 async fn cluster() -> Cluster {
     let cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     cluster
 }
 
@@ -34,7 +34,7 @@ fn form(case: &str, form: &str) -> proto::PrintCaseFormRequest {
 
 /// Prints a form, retrying until the print is stored. On a busy machine, a receipt may be returned unstored
 /// or before it has a number.
-async fn kept(officer: &Desk, request: proto::PrintCaseFormRequest) -> (String, proto::CasePrint) {
+async fn print_stored(officer: &Desk, request: proto::PrintCaseFormRequest) -> (String, proto::CasePrint) {
     eventually("the sheet is kept", SOON, async || {
         let made = officer.call(request.clone()).await.map_err(|error| error.to_string())?;
         made.print.map(|print| (made.sheet, print)).ok_or(made.not_kept)
@@ -71,7 +71,7 @@ async fn a_template_changes_and_what_was_printed_stays_byte_for_byte() {
     assert_eq!(reason(officer.call(form(&case, "ticket")).await), "FIELD_INVALID");
     officer.step(&case, Step::Accept(proto::AcceptStep {})).await.unwrap();
 
-    let (first, print) = kept(&officer, form(&case, "receipt")).await;
+    let (first, print) = print_stored(&officer, form(&case, "receipt")).await;
     let read = officer.case(&case).await.unwrap();
     for words in
         [&read.receipt_code, "регистрация прав", "№ 17 от 01.02.2026", "Липова Вера", "Нужно донести"]
@@ -85,18 +85,18 @@ async fn a_template_changes_and_what_was_printed_stays_byte_for_byte() {
     // Notepad's three encodings of the same text give one version.
     let text = "<h1>Новая расписка</h1>\r\n<p>Дело {{ number }}</p>\r\n";
     let wide = [0xfeff].into_iter().chain(text.encode_utf16()).flat_map(u16::to_le_bytes).collect();
-    let old = text.chars().map(|sign| if sign.is_ascii() { sign as u8 } else { (sign as u32 - 0x350) as u8 });
+    let old = text.chars().map(|ch| if ch.is_ascii() { ch as u8 } else { (ch as u32 - 0x350) as u8 });
     let (file, path) =
         (cluster.scratch().join("receipt.html"), |path: &std::path::Path| path.display().to_string());
     for saved in [old.collect(), wide, format!("\u{feff}{text}").into_bytes()] {
         std::fs::write(&file, saved).unwrap();
         assert_eq!(oknoctl(&cluster, &["form", "put", "Receipt", &path(&file)]).await.done()["version"], 1);
     }
-    let (second, later) = kept(&officer, form(&case, "receipt")).await;
+    let (second, later) = print_stored(&officer, form(&case, "receipt")).await;
     assert!(second.contains(&format!("<h1>Новая расписка</h1>\n<p>Дело {}</p>", read.number)), "{second}");
     assert_eq!((later.number, later.version), (2, 1));
     let once = proto::PrintCaseFormRequest { once: true, ..form(&case, "receipt") };
-    assert_eq!(kept(&officer, once.clone()).await, (second, later));
+    assert_eq!(print_stored(&officer, once.clone()).await, (second, later));
     let correct = proto::CorrectApplicantsRequest {
         case_id: case.clone(),
         applicants: vec![people::visitor(1)],
@@ -104,7 +104,7 @@ async fn a_template_changes_and_what_was_printed_stays_byte_for_byte() {
     };
     officer.call(correct).await.unwrap();
     admin.call(put("receipt", "{{ applicants[0].name }}")).await.unwrap();
-    let (corrected, _) = kept(&officer, once).await;
+    let (corrected, _) = print_stored(&officer, once).await;
     assert!(
         corrected.contains(&people::person(1).name.unwrap().last_name),
         "the name is put right: {corrected}"
@@ -118,9 +118,10 @@ async fn a_template_changes_and_what_was_printed_stays_byte_for_byte() {
     };
     admin.call(own).await.unwrap();
     admin.call(put("application", "общее")).await.unwrap();
-    let (sheet, application) = kept(&officer, form(&case, "application")).await;
+    let (sheet, application) = print_stored(&officer, form(&case, "application")).await;
     assert!(sheet.contains("своё") && application.of_service);
-    let (sheet, application) = kept(&officer, form(&officer.open(2).await.unwrap(), "application")).await;
+    let (sheet, application) =
+        print_stored(&officer, form(&officer.open(2).await.unwrap(), "application")).await;
     assert!(sheet.contains("общее") && !application.of_service, "it has no documents");
     assert_eq!(admin.call(proto::ListFormsRequest::default()).await.unwrap().forms.len(), 12);
 
@@ -180,7 +181,8 @@ async fn bad_templates_are_refused_and_a_receipt_prints_without_files() {
     let (flood, case) = tokio::join!(flood, channel::accepted_case(&officer, 1));
     assert!(flood.into_iter().all(|one| reason(one) == "TEMPLATE_INVALID"));
     let case = case.unwrap();
-    let (_, consent) = kept(&cluster.desk_at(1, "operator", people::OFFICER), form(&case, "consent")).await;
+    let (_, consent) =
+        print_stored(&cluster.desk_at(1, "operator", people::OFFICER), form(&case, "consent")).await;
     assert_eq!(consent.version, 0);
 
     let ticket =
@@ -214,7 +216,7 @@ async fn an_extract_and_a_result_are_given_on_paper_with_their_marks() {
     let cluster = cluster().await;
     let officer = cluster.officer();
     cluster.admin().call(channel::install(&channel::module(&Policy::default()))).await.unwrap();
-    let (case, _) = channel::case_that_asks(&officer, 1, "extract").await.unwrap();
+    let (case, _) = channel::case_with_request(&officer, 1, "extract").await.unwrap();
     let copy = |of| {
         let (signer, certificate) = ("Регистраторов И. П.".into(), "00 11 22".into());
         let extract = matches!(of, Of::Answer(_));
@@ -226,7 +228,7 @@ async fn an_extract_and_a_result_are_given_on_paper_with_their_marks() {
     let (connector, answer) = (channel::connector(&cluster, "egrn-1"), "<выписка>Обременений нет</выписка>");
     let verdict = channel::complete(&channel::pulled(&connector).await, answer.as_bytes());
     connector.call(channel::settle(vec![verdict])).await.unwrap();
-    let (sheet, _) = kept(&officer, copy(Of::Answer(1))).await;
+    let (sheet, _) = print_stored(&officer, copy(Of::Answer(1))).await;
     let digest = hex::encode(Sha256::digest(answer));
     for words in [
         "&lt;выписка&gt;Обременений нет",
@@ -244,7 +246,7 @@ async fn an_extract_and_a_result_are_given_on_paper_with_their_marks() {
         officer.client.upload_file(OFFICE, "решение.jpg", &std::fs::read(SCAN).unwrap()).await.unwrap();
     let files = vec![proto::NamedFile { id: scan.id.clone(), name: scan.name }];
     officer.call(proto::AddScanRequest { meta: None, case_id: case.clone(), document, files }).await.unwrap();
-    let (sheet, _) = kept(&officer, copy(Of::Document(document))).await;
+    let (sheet, _) = print_stored(&officer, copy(Of::Document(document))).await;
     assert!(
         sheet.contains("идентичен электронному документу") && sheet.matches("<img").count() == 1,
         "{sheet}"
@@ -255,7 +257,7 @@ async fn an_extract_and_a_result_are_given_on_paper_with_their_marks() {
         kind: "result".into(), ..desk::document(&case, "выписка-итог")
     };
     officer.call(result).await.unwrap();
-    let (sheet, _) = kept(&officer, form(&case, "receipt")).await;
+    let (sheet, _) = print_stored(&officer, form(&case, "receipt")).await;
     assert!(sheet.matches("(добавлен ").count() == 1 && !sheet.contains("выписка-итог"), "{sheet}");
 
     officer.step(&case, Step::SendToAuthority(Default::default())).await.unwrap();
@@ -265,7 +267,7 @@ async fn an_extract_and_a_result_are_given_on_paper_with_their_marks() {
         reference: "№ 5".into(),
     };
     officer.step(&case, Step::ReceiveRefusal(refusal)).await.unwrap();
-    let (sheet, _) = kept(&officer, form(&case, "refusal")).await;
+    let (sheet, _) = print_stored(&officer, form(&case, "refusal")).await;
     assert!(sheet.contains("в предоставлении услуги") && sheet.contains("Нет согласия супруга"), "{sheet}");
     let prints =
         officer.call(proto::ListPrintsRequest { case_id: case.clone(), read: None }).await.unwrap().prints;

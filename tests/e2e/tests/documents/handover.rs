@@ -95,7 +95,7 @@ async fn ready(officer: &Desk, purpose: TransferPurpose) -> Vec<(String, usize)>
 #[tokio::test]
 async fn cases_go_out_on_one_register_come_back_and_unclaimed_results_return() {
     let mut cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let officer = cluster.officer();
     let mut cases = Vec::new();
     for (visitor, kinds) in [(1, COMPLETE), (2, COMPLETE), (3, &COMPLETE[..2])] {
@@ -235,7 +235,7 @@ async fn cases_go_out_on_one_register_come_back_and_unclaimed_results_return() {
 #[tokio::test]
 async fn an_application_from_a_portal_is_mended_accepted_and_sent_on_with_its_files() {
     let cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let module =
         channel::module(&channel::Policy::default()).replace("kind = \"extract\"", "kind = \"document-set\"");
     cluster.admin().call(channel::install(&module)).await.unwrap();

@@ -14,15 +14,15 @@ use std::time::Duration;
 const SOON: Duration = Duration::from_secs(90);
 
 /// Waits until the notices of a case have the expected states.
-async fn fates(desk: &Desk, case: &str, expected: &[&str]) -> Vec<proto::CaseNotice> {
+async fn wait_notices(desk: &Desk, case: &str, expected: &[&str]) -> Vec<proto::CaseNotice> {
     eventually(&format!("{expected:?}"), SOON, async || {
         let request = proto::ListCaseNoticesRequest { read: None, case_id: case.into() };
         let notices = desk.call(request).await.map_err(|error| vec![error.to_string()])?.notices;
-        let told = |one: &proto::CaseNotice| {
+        let describe = |one: &proto::CaseNotice| {
             let detail = if one.detail.is_empty() { "" } else { "…" };
             format!("{} {} {} {}{detail}", one.occasion, one.way, one.state, one.why).trim().to_owned()
         };
-        let found: Vec<_> = notices.iter().map(told).collect();
+        let found: Vec<_> = notices.iter().map(describe).collect();
         if found == expected { Ok(notices) } else { Err(found) }
     })
     .await
@@ -53,16 +53,16 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
     assert!(wrong.problem().details.contains_key("phone"), "{wrong:?}");
     portal.call(choice(&case, "Анна <anna@example.test>", "8 (900) 000-00-01")).await.expect("kept");
     step(&case, Step::Accept(Default::default())).await;
-    let notices = fates(&portal, &case, &["accepted mail sent", "accepted sms sending …"]).await;
+    let notices = wait_notices(&portal, &case, &["accepted mail sent", "accepted sms sending …"]).await;
     assert_eq!(notices[1].detail, "HTTP 503 на обслуживании");
-    let letter = region.exim.letters(1).await.remove(0);
+    let email = region.exim.emails(1).await.remove(0);
     let number = officer.case(&case).await.expect("the case").number;
-    assert_eq!(letter.read("Subject").replace(' ', ""), format!("МФЦ:документыприняты,дело{number}"));
+    assert_eq!(email.read("Subject").replace(' ', ""), format!("МФЦ:документыприняты,дело{number}"));
     assert_eq!(
-        (letter.read("Subject"), letter.read("")),
+        (email.read("Subject"), email.read("")),
         (notices[0].subject.clone(), notices[0].text.clone())
     );
-    assert_eq!(letter.read("Message-ID"), format!("<{case}.n1@example.ru>"));
+    assert_eq!(email.read("Message-ID"), format!("<{case}.n1@example.ru>"));
     let name = people::person(2).name.expect("a name").last_name;
     assert!(notices[0].text.contains(&name), "{}", notices[0].text);
 
@@ -96,17 +96,17 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
         "ready mail sent",
         "ready sms sending …",
     ];
-    fates(&officer, &case, &all).await;
+    wait_notices(&officer, &case, &all).await;
     let leader = region.cluster.leader().await;
     region.cluster.kill(leader);
     region.cluster.start_node(leader);
     region.cluster.wait_ready().await;
     region.gateway.answers(200, r#"{"status":"ok"}"#);
     all[3] = "ready sms sent";
-    let notices = fates(&officer, &case, &all).await;
+    let notices = wait_notices(&officer, &case, &all).await;
     let text = format!("Готово: {number}");
     let asked: serde_json::Value =
-        serde_json::from_str(&region.gateway.asked().pop().expect("one").body).expect("JSON");
+        serde_json::from_str(&region.gateway.requests().pop().expect("one").body).expect("JSON");
     let expected = serde_json::json!({ "to": "79000000001", "text": text, "id": notices[3].message_id });
     assert_eq!((&asked["messages"][0], &notices[3].text), (&expected, &text));
     let order = proto::GetMessageBodyRequest {
@@ -122,7 +122,7 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
         oknoctl(&region.cluster, &["notify", "choose", &number, "--email", "gone@example.test"]).await;
     chosen.result().expect("kept");
     all.push("ready mail failed rejected…");
-    assert!(fates(&officer, &case, &all).await[4].detail.contains("no such mailbox"));
+    assert!(wait_notices(&officer, &case, &all).await[4].detail.contains("no such mailbox"));
     let offset = people::offices()
         .into_iter()
         .find(|office| office.code == people::QUIET_OFFICE)
@@ -133,16 +133,16 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
     region.load(&own.replace("[sms]", &night), &[]).await.result().expect("loaded");
     officer.call(choice(&case, "", "+7 900 000-00-02")).await.expect("kept");
     all.push("ready sms waiting");
-    let until = fates(&officer, &case, &all).await[5].waits_until.expect("the morning");
+    let until = wait_notices(&officer, &case, &all).await[5].waits_until.expect("the morning");
     assert_eq!(until.seconds, (hour + 3) * 3600 - i64::from(offset) * 60);
     step(&case, Step::Issue(proto::IssueStep { received_by: "заявитель".into(), paper_copy: false })).await;
     all[5] = "ready sms dropped outdated";
-    fates(&officer, &case, &all).await;
+    wait_notices(&officer, &case, &all).await;
 
     let listed = oknoctl(&region.cluster, &["notify", "list", &silent]).await.result().expect("listed");
     assert!(listed["notices"].as_array().is_none_or(Vec::is_empty), "nothing without a choice: {listed}");
-    assert_eq!(region.exim.letters(2).await.len(), 2);
-    assert!(region.gateway.asked().iter().all(|asked| asked.body.contains("79000000001")));
+    assert_eq!(region.exim.emails(2).await.len(), 2);
+    assert!(region.gateway.requests().iter().all(|asked| asked.body.contains("79000000001")));
     // Run the connector's self-checks, as an administrator would.
     for (options, code) in
         [(&["--check"][..], 0), (&["--try", "admin@example.test"], 0), (&["--try", "gone@example.test"], 2)]
@@ -156,7 +156,7 @@ async fn a_step_becomes_a_letter_and_a_failing_gateway_holds_up_nothing() {
             .expect("it starts");
         assert_eq!(output.status.code(), Some(code), "{options:?}: {output:?}");
     }
-    assert_eq!(region.exim.letters(3).await.len(), 3);
+    assert_eq!(region.exim.emails(3).await.len(), 3);
     for node in region.cluster.ids() {
         let log = region.cluster.log(node);
         assert!(

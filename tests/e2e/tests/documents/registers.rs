@@ -21,21 +21,16 @@ const MANY: u64 = 1_050;
 
 async fn cluster() -> Cluster {
     let cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     cluster
 }
 
-/// Runs `oknoctl` with the space-separated `words` and then `more`. Returns its output, or its error output
+/// Runs `oknoctl` with the space-separated `args` and then `more`. Returns its output, or its error output
 /// on failure.
-fn oknoctl(cluster: &Cluster, words: &str, more: &[&str]) -> Result<String, String> {
+fn oknoctl(cluster: &Cluster, args: &str, more: &[&str]) -> Result<String, String> {
     let mut command = bare(&sibling("oknoctl"));
-    let output = command
-        .arg("--config")
-        .arg(&cluster.file.context)
-        .args(words.split(' '))
-        .args(more)
-        .output()
-        .unwrap();
+    let output =
+        command.arg("--config").arg(&cluster.file.context).args(args.split(' ')).args(more).output().unwrap();
     let text = |bytes| String::from_utf8(bytes).unwrap();
     if output.status.success() { Ok(text(output.stdout)) } else { Err(text(output.stderr)) }
 }
@@ -91,8 +86,8 @@ async fn registers_are_fed_by_results_and_by_hand_and_the_public_sees_what_is_pu
         .next()
         .unwrap();
     let secret = manual.replace("publish_personal = true", "");
-    let told = oknoctl(&cluster, "register put", &[&saved(&cluster, &secret)]).unwrap_err();
-    assert!(told.contains("columns[1].publish_personal"), "{told}");
+    let stderr = oknoctl(&cluster, "register put", &[&saved(&cluster, &secret)]).unwrap_err();
+    assert!(stderr.contains("columns[1].publish_personal"), "{stderr}");
     oknoctl(&cluster, "register put", &[&saved(&cluster, &secret.replace("public = true", ""))]).unwrap();
 
     let case = accepted(&officer, 1).await;
@@ -150,8 +145,11 @@ async fn registers_are_fed_by_results_and_by_hand_and_the_public_sees_what_is_pu
     );
     assert_eq!(why(stranger.call(add("Чужой")).await), "OFFICE_FOREIGN");
     oknoctl(&cluster, "register correct permits 2 area=54,2 --reason", &["по обмеру"]).unwrap();
-    let told = oknoctl(&cluster, "register show permits 2", &[]).unwrap();
-    assert!(told.contains("по обмеру") && told.contains("54.2") && told.contains(people::OFFICER), "{told}");
+    let stderr = oknoctl(&cluster, "register show permits 2", &[]).unwrap();
+    assert!(
+        stderr.contains("по обмеру") && stderr.contains("54.2") && stderr.contains(people::OFFICER),
+        "{stderr}"
+    );
     assert_eq!(numbers(&anybody, public("permits", "семен")).await.0, [2], "two words, one entry");
     oknoctl(&cluster, "register strike permits 2 --reason", &["по ошибке"]).unwrap();
     let struck = anybody.call(public("permits", "№ 2")).await.unwrap().entries.remove(0);
@@ -257,8 +255,8 @@ async fn complaints(cluster: &Cluster) {
     };
     assert_eq!(counts(before).await, [3, 1, 1, 1, 1, 2]);
     assert_eq!(counts(today.to_string()).await, [2, 1, 0, 1, 0, 2]);
-    let told = oknoctl(cluster, "complaint list --open --office", &[OFFICE]).unwrap();
-    assert!(told.contains(&long.complaint_id) && told.lines().count() == 2, "{told}");
+    let stderr = oknoctl(cluster, "complaint list --open --office", &[OFFICE]).unwrap();
+    assert!(stderr.contains(&long.complaint_id) && stderr.lines().count() == 2, "{stderr}");
 }
 
 async fn requests(cluster: &Cluster) {
@@ -319,8 +317,8 @@ async fn guides(cluster: &Cluster) {
     };
     assert!(put(manual, &["--service", people::SERVICE]).unwrap().contains("articles: 3"));
     put("# Вопрос: Где платить пошлины?\nВ банке.", &[]).unwrap();
-    let told = put("# Вопрос: Где?\nТут.\n# Заметка\nТам.", &[]).unwrap_err();
-    assert!(told.contains("line 3"), "{told}");
+    let stderr = put("# Вопрос: Где?\nТут.\n# Заметка\nТам.", &[]).unwrap_err();
+    assert!(stderr.contains("line 3"), "{stderr}");
     assert!(put(manual, &["--service", "rosreestr.rigths"]).unwrap_err().contains(people::SERVICE));
 
     let portal = cluster.desk("portal", "region");

@@ -5,7 +5,7 @@ use okno_client::v1 as proto;
 use okno_e2e::{
     cluster::{Cluster, okno},
     eventually,
-    files::{MARK, Paper},
+    files::{PREFIX, TestFile},
     load::Load,
     members::oknoctl,
     plan::Plan,
@@ -27,7 +27,7 @@ fn text(path: &Path) -> &str {
 async fn started(mut cluster: Cluster) -> Cluster {
     cluster.start_all();
     cluster.wait_ready().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     cluster.fill().await;
     cluster
 }
@@ -67,15 +67,15 @@ async fn all_machines_are_lost_with_their_keys_and_files_come_back_behind_the_st
     cluster.set("backup", "rate", "0B");
     let mut cluster = started(cluster).await;
     // One file spans several pieces, and one ends exactly at a piece boundary.
-    let mut papers = vec![cluster.paper(1, 1_300_000).await, cluster.paper(2, 512 * 1024).await];
-    cluster.assert_papers(&papers).await;
+    let mut files = vec![cluster.test_file(1, 1_300_000).await, cluster.test_file(2, 512 * 1024).await];
+    cluster.assert_files(&files).await;
     // Only now, so that the first backup has these two.
     let before = applied(&cluster).await;
     oknoctl(&cluster, &["backup", "init", "--target", target]).await.done();
     let backup = archived(&cluster, target, before).await;
-    papers.push(cluster.paper(3, 70_000).await);
+    files.push(cluster.test_file(3, 70_000).await);
     let moment = applied(&cluster).await;
-    let later = cluster.paper(4, 100).await;
+    let later = cluster.test_file(4, 100).await;
     assert_eq!(archived(&cluster, target, applied(&cluster).await).await, backup, "there is no later backup");
 
     cluster.kill_all();
@@ -84,16 +84,16 @@ async fn all_machines_are_lost_with_their_keys_and_files_come_back_behind_the_st
         fs::remove_file(cluster.entry(node).peer.key.with_file_name("files.key"))
             .expect("the node had a key");
     }
-    let lying: Vec<_> = (walkdir::WalkDir::new(target)
+    let stored: Vec<_> = (walkdir::WalkDir::new(target)
         .into_iter()
         .flatten()
         .map(walkdir::DirEntry::into_path))
-    .filter(|path| path.file_stem().is_some_and(|name| papers.iter().any(|paper| name == paper.id.as_str())))
+    .filter(|path| path.file_stem().is_some_and(|name| files.iter().any(|file| name == file.id.as_str())))
     .collect();
-    assert_eq!(lying.len(), 3, "each once: {lying:?}");
-    for path in &lying {
+    assert_eq!(stored.len(), 3, "each once: {stored:?}");
+    for path in &stored {
         let bytes = fs::read(path).expect("readable");
-        assert!(!bytes.windows(MARK.len()).any(|seen| seen == MARK), "{} is plain", path.display());
+        assert!(!bytes.windows(PREFIX.len()).any(|seen| seen == PREFIX), "{} is plain", path.display());
     }
     let verified =
         oknoctl(&cluster, &["backup", "verify", "--target", target, "--identity", secret]).await.done();
@@ -116,14 +116,14 @@ async fn all_machines_are_lost_with_their_keys_and_files_come_back_behind_the_st
     // restored.
     let officer = cluster.officer();
     officer.open(1).await.expect("opened");
-    let new = cluster.paper(5, 1_000).await;
-    let early = officer.client.download_file(&papers[2].id).await.expect_err("it is not back yet");
+    let new = cluster.test_file(5, 1_000).await;
+    let early = officer.client.download_file(&files[2].id).await.expect_err("it is not back yet");
     assert_eq!(early.reason(), "FILE_OUT_OF_REACH", "{early}");
-    let newest_first: Vec<&str> = papers.iter().rev().map(|paper| paper.id.as_str()).collect();
-    cluster.assert_papers(std::slice::from_ref(&new)).await;
+    let newest_first: Vec<&str> = files.iter().rev().map(|file| file.id.as_str()).collect();
+    cluster.assert_files(std::slice::from_ref(&new)).await;
     assert_eq!(missing(&cluster, 2).await, json!(newest_first));
     let other =
-        proto::ReturnFileRequest { id: papers[2].id.clone(), offset: 0, data: "other".into(), last: true };
+        proto::ReturnFileRequest { id: files[2].id.clone(), offset: 0, data: "other".into(), last: true };
     assert_eq!(
         cluster.admin().call(other.clone()).await.expect_err("not its bytes").reason(),
         "FIELD_INVALID"
@@ -133,17 +133,17 @@ async fn all_machines_are_lost_with_their_keys_and_files_come_back_behind_the_st
     assert!(keyless.code == 1 && keyless.error.contains("--identity"), "{keyless:?}");
 
     // One file is damaged in the backup. The others are restored, and it follows once it is repaired.
-    let hurt = lying.iter().find(|path| text(path).contains(&papers[0].id)).expect("it lies there");
-    let whole = fs::read(hurt).expect("readable");
-    fs::write(hurt, &whole[..whole.len() - 1]).expect("written");
-    let bring = ["--node", "2", "restore-files", "--from", target, "--identity", secret];
-    let said = oknoctl(&cluster, &bring).await;
-    assert_eq!((said.code, &said.answer["brought"]), (1, &json!(2)), "{said:?}");
-    assert_eq!(said.answer["left"][0]["id"], papers[0].id.as_str());
-    fs::write(hurt, whole).expect("written");
-    assert_eq!(oknoctl(&cluster, &bring).await.done()["brought"], 1);
-    papers.push(new);
-    cluster.assert_papers(&papers).await;
+    let damaged = stored.iter().find(|path| text(path).contains(&files[0].id)).expect("it lies there");
+    let whole = fs::read(damaged).expect("readable");
+    fs::write(damaged, &whole[..whole.len() - 1]).expect("written");
+    let restore_files = ["--node", "2", "restore-files", "--from", target, "--identity", secret];
+    let output = oknoctl(&cluster, &restore_files).await;
+    assert_eq!((output.code, &output.answer["brought"]), (1, &json!(2)), "{output:?}");
+    assert_eq!(output.answer["left"][0]["id"], files[0].id.as_str());
+    fs::write(damaged, whole).expect("written");
+    assert_eq!(oknoctl(&cluster, &restore_files).await.done()["brought"], 1);
+    files.push(new);
+    cluster.assert_files(&files).await;
     let gone = officer.client.download_file(&later.id).await.expect_err("it came behind the moment");
     assert_eq!(gone.reason(), "FILE_UNKNOWN");
 }
@@ -152,71 +152,71 @@ async fn all_machines_are_lost_with_their_keys_and_files_come_back_behind_the_st
 async fn a_new_member_gets_every_file_and_as_the_only_one_left_lists_what_it_lacks() {
     let mut cluster =
         started(Cluster::prepare_as(&Plan::default().setting("raft", "keep_log_entries", 100))).await;
-    let mut papers = Vec::new();
+    let mut files = Vec::new();
     for number in 0..5 {
-        papers.push(cluster.paper(number, 1_000 + 60_000 * number as usize).await);
+        files.push(cluster.test_file(number, 1_000 + 60_000 * number as usize).await);
     }
     // The files' commits are compacted out of the log, so the new member learns of them only from a snapshot.
     let (named, load) = (applied(&cluster).await, Load::start(&cluster, 4));
-    cluster.wait_cut(named, WITHIN).await;
+    cluster.wait_truncated(named, WITHIN).await;
     load.finish().await;
     cluster.make_joiner(4);
     cluster.start_node(4);
     cluster.add_voter(4, WITHIN).await;
     cluster.wait_installed(4, WITHIN).await;
-    cluster.assert_papers(&papers).await;
+    cluster.assert_files(&files).await;
 
     // All others are lost before it has fetched the newest one.
-    let newest = [cluster.paper(9, 5_000).await];
-    cluster.assert_papers(&newest).await;
+    let newest = [cluster.test_file(9, 5_000).await];
+    cluster.assert_files(&newest).await;
     assert!(cluster.terminate(4).await.success());
     cluster.kill_all();
     let [lacking] = newest;
-    fs::remove_file(cluster.copy_of(4, &lacking)).expect("it had one");
+    fs::remove_file(cluster.replica_path(4, &lacking)).expect("it had one");
     let (data, old) = (cluster.entry(4).data.clone(), cluster.file.cluster_id.to_string());
-    let looked = oknoctl(&cluster, &["recover", "--data-dir", text(&data)]).await.done();
+    let inspected = oknoctl(&cluster, &["recover", "--data-dir", text(&data)]).await.done();
     let made = oknoctl(&cluster, &["recover", "--data-dir", text(&data), "--confirm", &old]).await.done();
-    assert_eq!([&looked["missing_files"], &made["missing_files"]], [&json!([lacking.id]); 2]);
-    verify_tells_of_files(&cluster, &papers[3]);
+    assert_eq!([&inspected["missing_files"], &made["missing_files"]], [&json!([lacking.id]); 2]);
+    verify_reports_files(&cluster, &files[3]);
 
     cluster.refound(4, made["cluster"].as_str().and_then(|id| id.parse().ok()).expect("a cluster id"));
     cluster.start_node(4);
     cluster.wait_ready().await;
-    cluster.assert_papers(&papers).await;
+    cluster.assert_files(&files).await;
     assert_eq!(missing(&cluster, 4).await, json!([lacking.id]));
     // The document is scanned and uploaded again.
     lacking.upload(&cluster.officer()).await.expect("taken");
-    cluster.assert_papers(&[lacking]).await;
+    cluster.assert_files(&[lacking]).await;
 
     // The only replica is corrupted. It counts as missing, and an intact upload replaces it.
-    let Paper { id, bytes } = papers[3].clone();
-    rot(&cluster, &papers[3]);
-    cluster.gives(4, &papers[3]).await.expect_err("no wrong byte is given");
+    let TestFile { id, bytes } = files[3].clone();
+    corrupt(&cluster, &files[3]);
+    cluster.check_download(4, &files[3]).await.expect_err("no wrong byte is given");
     assert_eq!(missing(&cluster, 4).await, json!([id]));
     let back = proto::ReturnFileRequest { id, offset: 0, data: bytes.into(), last: true };
     assert!(cluster.admin().call(back).await.expect("taken").done);
     assert_eq!(missing(&cluster, 4).await, json!([]));
-    cluster.assert_papers(&papers).await;
+    cluster.assert_files(&files).await;
 }
 
 /// Flips a bit of node 4's replica; a second call restores it.
-fn rot(cluster: &Cluster, paper: &Paper) {
-    let path = cluster.copy_of(4, paper);
+fn corrupt(cluster: &Cluster, file: &TestFile) {
+    let path = cluster.replica_path(4, file);
     let mut bytes = fs::read(&path).expect("readable");
     bytes[100_000] ^= 1;
     fs::write(&path, bytes).expect("written");
 }
 
 /// `okno verify` of the stopped node 4, which lacks one of six files.
-fn verify_tells_of_files(cluster: &Cluster, paper: &Paper) {
+fn verify_reports_files(cluster: &Cluster, file: &TestFile) {
     let verify = || {
         let output = okno(&["verify", "--config", text(&cluster.entry(4).settings)]);
         (output.status.success(), serde_json::from_slice::<Value>(&output.stdout).expect("a report"))
     };
     let (sound, report) = verify();
     assert_eq!((sound, &report["files"]), (true, &json!({"named": 6, "lacking": 1, "read": 5})), "{report}");
-    rot(cluster, paper);
+    corrupt(cluster, file);
     let (sound, report) = verify();
-    assert!(!sound && report["faults"].to_string().contains(&paper.id), "{report}");
-    rot(cluster, paper);
+    assert!(!sound && report["faults"].to_string().contains(&file.id), "{report}");
+    corrupt(cluster, file);
 }

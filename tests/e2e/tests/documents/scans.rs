@@ -15,7 +15,7 @@ async fn a_page_is_drawn_for_those_who_may_read_its_file() {
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let officer = cluster.desk_at(1, "operator", people::OFFICER);
     let tiff = officer
         .client
@@ -23,21 +23,24 @@ async fn a_page_is_drawn_for_those_who_may_read_its_file() {
         .await
         .unwrap();
     assert_eq!((tiff.media_type.as_str(), tiff.pages), ("image/tiff", 3));
-    let ask =
+    let picture_request =
         |page, turn| proto::GetPictureRequest { read: None, file: tiff.id.clone(), page, turn, full: false };
     let shape = |jpeg: &[u8]| image::load_from_memory(jpeg).unwrap().to_luma8().dimensions();
 
-    let upright = officer.call(ask(3, 0)).await.unwrap().jpeg;
+    let upright = officer.call(picture_request(3, 0)).await.unwrap().jpeg;
     assert_eq!(shape(&upright), (170, 240));
-    assert_eq!(shape(&officer.call(ask(3, 90)).await.unwrap().jpeg), (240, 170));
-    assert_ne!(officer.call(ask(2, 0)).await.unwrap().jpeg, upright);
-    assert_eq!(cluster.desk_at(2, "operator", people::OFFICER).call(ask(3, 0)).await.unwrap().jpeg, upright);
-    for wrong in [ask(0, 0), ask(4, 0), ask(1, 45)] {
+    assert_eq!(shape(&officer.call(picture_request(3, 90)).await.unwrap().jpeg), (240, 170));
+    assert_ne!(officer.call(picture_request(2, 0)).await.unwrap().jpeg, upright);
+    assert_eq!(
+        cluster.desk_at(2, "operator", people::OFFICER).call(picture_request(3, 0)).await.unwrap().jpeg,
+        upright
+    );
+    for wrong in [picture_request(0, 0), picture_request(4, 0), picture_request(1, 45)] {
         assert_eq!(officer.call(wrong).await.unwrap_err().reason(), "FIELD_INVALID");
     }
     // A cached picture is still subject to access control.
     let foreign = cluster.desk_at(1, "operator", &people::writer(0));
-    assert_eq!(foreign.call(ask(3, 0)).await.unwrap_err().reason(), "FILE_UNKNOWN");
+    assert_eq!(foreign.call(picture_request(3, 0)).await.unwrap_err().reason(), "FILE_UNKNOWN");
 
     let out = cluster.scratch().join("page.jpg");
     oknoctl(&cluster, &["file", "picture", &tiff.id, "--page", "2", "--out", out.to_str().unwrap()])
@@ -53,5 +56,5 @@ async fn a_page_is_drawn_for_those_who_may_read_its_file() {
     png[29..33].copy_from_slice(&sum.sum().to_be_bytes());
     let refused = officer.client.upload_file(OFFICE, "12000 на 12000.png", &png).await.unwrap_err();
     assert_eq!((refused.reason(), &*refused.problem().details["why"]), ("FILE_REFUSED", "too_much_memory"));
-    assert_eq!(shape(&officer.call(ask(1, 180)).await.unwrap().jpeg), (170, 240));
+    assert_eq!(shape(&officer.call(picture_request(1, 180)).await.unwrap().jpeg), (170, 240));
 }

@@ -25,13 +25,13 @@ fn text(path: &Path) -> &str {
 }
 
 /// A cluster whose nodes share a target, encrypted for the operator.
-struct Room {
+struct BackupCluster {
     cluster: Cluster,
     target: PathBuf,
     secret: PathBuf,
 }
 
-impl Room {
+impl BackupCluster {
     async fn start() -> Self {
         let mut cluster = Cluster::prepare(3);
         let (target, secret) = (cluster.scratch().join("target"), cluster.scratch().join("operator.key"));
@@ -65,7 +65,7 @@ impl Room {
 
 #[tokio::test]
 async fn all_machines_are_lost_and_a_chosen_moment_comes_back() {
-    let mut room = Room::start().await;
+    let mut room = BackupCluster::start().await;
     let officer = room.cluster.officer();
     let load = Load::start(&room.cluster, 8);
     load.progress(300).await;
@@ -157,7 +157,7 @@ async fn all_machines_are_lost_and_a_chosen_moment_comes_back() {
 
 #[tokio::test]
 async fn a_follower_backs_up_by_itself_and_another_goes_on_with_the_archive() {
-    let mut room = Room::start().await;
+    let mut room = BackupCluster::start().await;
     // The first backup is due immediately.
     let made_by = eventually("a backup nobody asked for", ARCHIVED_WITHIN, async || {
         let listed = oknoctl(&room.cluster, &["backup", "list"]).await?;

@@ -44,9 +44,9 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_answers_on() {
     cluster.wait_ready().await;
     cluster.fill().await;
     let officer = cluster.officer();
-    let ill = officer.open(1).await.unwrap();
+    let faulty = officer.open(1).await.unwrap();
     let neighbour = officer.open(2).await.unwrap();
-    officer.add(&ill, "до").await.unwrap();
+    officer.add(&faulty, "до").await.unwrap();
     let mut aim = NEIGHBOUR_AIM;
     for n in 0..20 {
         aim = aim.max(3 * timed(&officer, &neighbour, format!("прежде-{n}")).await);
@@ -56,7 +56,7 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_answers_on() {
     // the case recovers. Meanwhile the neighbour responds.
     let mut slowest = Duration::ZERO;
     for note in [PANIC_IN_DECIDE, PANIC_IN_EVOLVE] {
-        let panics = officer.once(poisoned(&ill, note));
+        let panics = officer.once(poisoned(&faulty, note));
         let beside = async {
             let mut slowest = Duration::ZERO;
             for n in 0..10 {
@@ -69,14 +69,14 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_answers_on() {
         let error = panicked.unwrap_err();
         assert!(matches!(error, CallError::NotApplied(_)), "{error}");
         assert_eq!(error.reason(), "ENTITY_FAILED");
-        assert_eq!(officer.case(&ill).await.unwrap().documents.len(), 1);
+        assert_eq!(officer.case(&faulty).await.unwrap().documents.len(), 1);
     }
-    officer.add(&ill, "между").await.unwrap();
+    officer.add(&faulty, "между").await.unwrap();
 
     // After repeated panics the case is quarantined, and refuses calls instead of panicking.
     let quarantined = eventually("the case is quarantined", Duration::from_secs(30), async || {
         slowest = slowest.max(timed(&officer, &neighbour, format!("ещё-{}", uuid::Uuid::now_v7())).await);
-        match officer.once(poisoned(&ill, PANIC_IN_DECIDE)).await {
+        match officer.once(poisoned(&faulty, PANIC_IN_DECIDE)).await {
             Err(error @ CallError::Refused(_)) => Ok(error),
             Err(error) => Err(error.to_string()),
             Ok(_) => panic!("a poisoned document was taken"),
@@ -86,7 +86,7 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_answers_on() {
     assert_eq!(quarantined.problem().code, Code::FailedPrecondition, "{quarantined}");
     // Every call above was answered while its neighbour panicked.
     println!("the slowest answer of the neighbour took {slowest:?}; {aim:?} is the aim");
-    let healthy = officer.once(desk::document(&ill, "после")).await.unwrap_err();
+    let healthy = officer.once(desk::document(&faulty, "после")).await.unwrap_err();
     assert_eq!(healthy.reason(), quarantined.reason());
 
     // The quarantine is replicated: it outlives the leader. Reads go on.
@@ -95,7 +95,7 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_answers_on() {
     // A new call each time: one whose first attempt went to the dead leader stays unknown while the case is closed,
     // because a refusal cannot be committed there and the attempt might still be on its way.
     let refused = eventually("the next leader refuses", Duration::from_secs(30), async || {
-        match officer.once(desk::document(&ill, "после смены")).await {
+        match officer.once(desk::document(&faulty, "после смены")).await {
             Err(error @ CallError::Refused(_)) => Ok(error),
             Err(error) => Err(error.to_string()),
             Ok(_) => panic!("a quarantined case took a document"),
@@ -103,22 +103,22 @@ async fn a_panicking_case_is_quarantined_and_its_neighbour_answers_on() {
     })
     .await;
     assert_eq!((refused.problem().code, refused.reason()), (Code::FailedPrecondition, quarantined.reason()));
-    assert_eq!(officer.case(&ill).await.unwrap().documents.len(), 2);
+    assert_eq!(officer.case(&faulty).await.unwrap().documents.len(), 2);
     cluster.start_node(leader);
     cluster.wait_ready().await;
 
     // An operator looks, and releases it.
     let admin = cluster.admin();
-    let entity = Some(proto::EntityRef { kind: "case".into(), id: ill.clone() });
-    let shown = admin.call(proto::ShowEntityRequest { read: None, entity: entity.clone() }).await.unwrap();
-    assert!(shown.quarantined && !shown.quarantine_reason.is_empty(), "{shown:?}");
-    let since = shown.quarantined_at.expect("since when").seconds;
-    assert!(since > 0 && since <= now_seconds(), "{shown:?}");
+    let entity = Some(proto::EntityRef { kind: "case".into(), id: faulty.clone() });
+    let view = admin.call(proto::ShowEntityRequest { read: None, entity: entity.clone() }).await.unwrap();
+    assert!(view.quarantined && !view.quarantine_reason.is_empty(), "{view:?}");
+    let since = view.quarantined_at.expect("since when").seconds;
+    assert!(since > 0 && since <= now_seconds(), "{view:?}");
     admin.call(proto::ReleaseEntityRequest { meta: None, entity: entity.clone() }).await.unwrap();
-    officer.add(&ill, "здоров").await.unwrap();
-    let shown = admin.call(proto::ShowEntityRequest { read: None, entity }).await.unwrap();
-    assert!(!shown.quarantined && shown.quarantined_at.is_none());
-    assert_eq!(officer.case(&ill).await.unwrap().documents.len(), 3);
+    officer.add(&faulty, "здоров").await.unwrap();
+    let view = admin.call(proto::ShowEntityRequest { read: None, entity }).await.unwrap();
+    assert!(!view.quarantined && view.quarantined_at.is_none());
+    assert_eq!(officer.case(&faulty).await.unwrap().documents.len(), 3);
 
     // All of it on every node alike; and no node was harmed.
     cluster.assert_running();

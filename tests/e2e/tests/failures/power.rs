@@ -28,10 +28,10 @@ async fn every_word_of_a_made_up_supply_is_heard_however_soon_the_next_one_comes
     let supplies = Supplies::start(&["u1"]).await;
     // The driver polls once a second, and each status is usually set within a second of the previous one.
     for status in ["OB", "OB LB", "OL", "OB CAL LB", "OL CHRG"] {
-        supplies.say("u1", status, 50, 900);
+        supplies.set_status("u1", status, 50, 900);
         eventually(status, SOON, async || {
-            let told = supplies.ask("GET VAR u1 ups.status");
-            if told == format!("VAR u1 ups.status \"{status}\"") { Ok(()) } else { Err(told) }
+            let reported = supplies.query("GET VAR u1 ups.status");
+            if reported == format!("VAR u1 ups.status \"{status}\"") { Ok(()) } else { Err(reported) }
         })
         .await;
     }
@@ -62,7 +62,7 @@ async fn a_mains_loss_is_told_everywhere_and_a_low_battery_ends_the_node_cleanly
     // Mains is lost at node 1: a workstation at node 2 hears of it, in Russian.
     let mut station = Station::attach(&cluster, 2, "ws-tikhaya-3").await;
     let lost = Instant::now();
-    supplies.say("u1", "OB DISCHRG", 97, 1_700);
+    supplies.set_status("u1", "OB DISCHRG", 97, 1_700);
     let notice = station.notice("ON_BATTERY", SOON).await;
     eprintln!("mains lost to the notice at a workstation of another node: {:?}", lost.elapsed());
     assert!(notice.text_ru.contains("батаре"), "{}", notice.text_ru);
@@ -71,14 +71,14 @@ async fn a_mains_loss_is_told_everywhere_and_a_low_battery_ends_the_node_cleanly
     assert!(metrics.contains("okno_power_on_battery 1"), "the metrics say so");
 
     // Mains is back: all clear.
-    supplies.say("u1", "OL CHRG", 95, 1_700);
+    supplies.set_status("u1", "OL CHRG", 95, 1_700);
     station.notice("ALARM_OVER", SOON).await;
 
     // During calibration the UPS deliberately runs its battery low. The node must keep running.
-    supplies.say("u1", "OB LB CAL", 4, 20);
+    supplies.set_status("u1", "OB LB CAL", 4, 20);
     eventually("it is known", SOON, async || {
-        let said = ready(&cluster, 1).await;
-        if said.contains("UPS_BATTERY_WEAK") { Ok(()) } else { Err(said) }
+        let output = ready(&cluster, 1).await;
+        if output.contains("UPS_BATTERY_WEAK") { Ok(()) } else { Err(output) }
     })
     .await;
     let officer = cluster.desk_at(1, "operator", people::OFFICER);
@@ -89,7 +89,7 @@ async fn a_mains_loss_is_told_everywhere_and_a_low_battery_ends_the_node_cleanly
     assert!(!ready(&cluster, 1).await.contains("ON_BATTERY"));
 
     // The battery is low: nothing new is begun, what was begun is completed, and the process leaves.
-    supplies.say("u1", "OB LB", 7, 60);
+    supplies.set_status("u1", "OB LB", 7, 60);
     let reason = eventually("intake stops", SOON, async || {
         match officer.once(okno_e2e::desk::open(people::QUIET_OFFICE, 2)).await {
             Ok(_) => Err("a case was opened".to_owned()),
@@ -113,12 +113,12 @@ async fn a_mains_loss_is_told_everywhere_and_a_low_battery_ends_the_node_cleanly
     })
     .await;
     assert_eq!(ready(&cluster, 1).await, "", "nothing is served meanwhile");
-    let logins = || supplies.ask("GET NUMLOGINS u1");
+    let logins = || supplies.query("GET NUMLOGINS u1");
     assert_eq!(logins(), "NUMLOGINS u1 0", "the primary must not wait for a node that has left");
-    supplies.say("u1", "OL CHRG", 15, 200);
+    supplies.set_status("u1", "OL CHRG", 15, 200);
     eventually("the node serves again", SOON * 2, async || {
-        let said = ready(&cluster, 1).await;
-        if said.contains("[+] phase ok") { Ok(()) } else { Err(said) }
+        let output = ready(&cluster, 1).await;
+        if output.contains("[+] phase ok") { Ok(()) } else { Err(output) }
     })
     .await;
     cluster.assert_running();
@@ -129,7 +129,7 @@ async fn a_mains_loss_is_told_everywhere_and_a_low_battery_ends_the_node_cleanly
 
     // The replicated journal records all power events in order, whichever node was the leader.
     let admin = cluster.desk_at(2, "admin", "dev");
-    let told = eventually("the journal has mains back", SOON, async || {
+    let reported = eventually("the journal has mains back", SOON, async || {
         let events = admin.client.call(proto::ListSystemEventsRequest::default()).await;
         let events = events.map_err(|error| error.to_string())?.response.events;
         let power: Vec<proto::JournalEvent> =
@@ -144,13 +144,13 @@ async fn a_mains_loss_is_told_everywhere_and_a_low_battery_ends_the_node_cleanly
         let of = |name: &str| event.details.get(name).map(String::as_str).unwrap_or_default().to_owned();
         (of("on_battery"), of("failing"))
     };
-    let states: Vec<(String, String)> = told.iter().map(state).collect();
+    let states: Vec<(String, String)> = reported.iter().map(state).collect();
     let (on, failing, mains) = (("1".into(), "".into()), ("".into(), "1".into()), ("".into(), "".into()));
-    assert_eq!(states[..2], [on, mains.clone()], "{told:?}");
-    assert!(states[2..].contains(&failing), "{told:?}");
+    assert_eq!(states[..2], [on, mains.clone()], "{reported:?}");
+    assert!(states[2..].contains(&failing), "{reported:?}");
     assert_eq!(states.last(), Some(&mains));
-    assert!(told.iter().all(|event| event.actor.as_ref().is_some_and(|actor| actor.kind == "node")));
-    assert!(told[0].text.starts_with("power: node 1: on battery"), "{}", told[0].text);
+    assert!(reported.iter().all(|event| event.actor.as_ref().is_some_and(|actor| actor.kind == "node")));
+    assert!(reported[0].text.starts_with("power: node 1: on battery"), "{}", reported[0].text);
 }
 
 /// A fake systemd socket that receives a node's notifications.
@@ -161,14 +161,14 @@ struct Listener {
 impl Listener {
     /// Waits for a message with a line that starts with `line`. Returns its arrival time, or `None` on
     /// timeout.
-    async fn hear(&self, line: &str, within: Duration) -> Option<Instant> {
+    async fn wait_for(&self, line: &str, within: Duration) -> Option<Instant> {
         let until = Instant::now() + within;
         while Instant::now() < until {
             let mut bytes = [0; 4096];
             match self.socket.recv(&mut bytes) {
                 Ok(read) => {
                     let text = String::from_utf8_lossy(&bytes[..read]);
-                    if text.lines().any(|said| said.starts_with(line)) {
+                    if text.lines().any(|output| output.starts_with(line)) {
                         return Some(Instant::now());
                     }
                 }
@@ -182,7 +182,7 @@ impl Listener {
     }
 
     /// Discards the messages received so far.
-    fn forget(&self) {
+    fn drain(&self) {
         let mut bytes = [0; 4096];
         while self.socket.recv(&mut bytes).is_ok() {}
     }
@@ -200,27 +200,27 @@ async fn systemd_hears_that_the_node_is_ready_and_nothing_when_raft_stands_still
         .env("WATCHDOG_USEC", "4000000");
     cluster.set_launch(1, launch);
     cluster.start_all();
-    listener.hear("EXTEND_TIMEOUT_USEC=", SOON).await.expect("a start asks for patience");
-    listener.hear("READY=1", SOON * 2).await.expect("READY comes");
+    listener.wait_for("EXTEND_TIMEOUT_USEC=", SOON).await.expect("a start asks for patience");
+    listener.wait_for("READY=1", SOON * 2).await.expect("READY comes");
     cluster.wait_ready().await;
-    listener.hear("STATUS=serving", SOON).await.expect("a line for systemctl status");
+    listener.wait_for("STATUS=serving", SOON).await.expect("a line for systemctl status");
     for _ in 0..3 {
-        listener.hear("WATCHDOG=1", SOON).await.expect("the watchdog is fed");
+        listener.wait_for("WATCHDOG=1", SOON).await.expect("the watchdog is fed");
     }
 
     // Freeze the raft thread while the rest of the process runs.
     let held = HeldThread::hold(cluster.pid(1).expect("it runs"), "okno-raft").await;
-    listener.hear("STATUS=standing still: the raft thread", SOON).await.expect("it is said");
-    listener.forget();
-    let fed = listener.hear("WATCHDOG=1", Duration::from_secs(6)).await;
+    listener.wait_for("STATUS=standing still: the raft thread", SOON).await.expect("it is said");
+    listener.drain();
+    let fed = listener.wait_for("WATCHDOG=1", Duration::from_secs(6)).await;
     assert!(fed.is_none(), "a node whose raft thread stands still feeds the watchdog");
     let live = http::get_response(cluster.entry(1).health, "/livez").await.expect("the network threads turn");
     assert_eq!(live.status(), 200, "a stall of seconds is forgiven: {live:?}");
 
     // When the thread resumes, so do the watchdog pings.
     drop(held);
-    listener.hear("WATCHDOG=1", SOON).await.expect("fed again");
+    listener.wait_for("WATCHDOG=1", SOON).await.expect("fed again");
     let status = cluster.terminate(1).await;
     assert!(status.success(), "{status}");
-    listener.hear("STOPPING=1", Duration::from_secs(2)).await.expect("the end is said");
+    listener.wait_for("STOPPING=1", Duration::from_secs(2)).await.expect("the end is said");
 }

@@ -14,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-const PATIENCE: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 fn copy(from: &Path, to: &Path) {
     for entry in walkdir::WalkDir::new(from) {
@@ -30,7 +30,7 @@ fn copy(from: &Path, to: &Path) {
 
 /// Status code and body of a plain GET.
 async fn get(address: SocketAddr, path: &str) -> (u16, String) {
-    let response = okno_e2e::http::send(address, http::Request::get(path), "", PATIENCE).await;
+    let response = okno_e2e::http::send(address, http::Request::get(path), "", TIMEOUT).await;
     let response = response.expect("the health port is open");
     (response.status().as_u16(), response.into_body())
 }
@@ -51,7 +51,7 @@ fn files(data: &Path, prefix: &str, suffix: &str) -> Vec<PathBuf> {
 }
 
 /// Corrupts the byte in the middle of a file.
-fn rot(path: &Path) {
+fn corrupt(path: &Path) {
     let mut bytes = fs::read(path).expect("the test's own files");
     let middle = bytes.len() / 2;
     bytes[middle] ^= 0x55;
@@ -61,7 +61,7 @@ fn rot(path: &Path) {
 /// Waits until the node is quarantined, then checks that every status interface reports it and that nothing
 /// else is served.
 async fn closed(cluster: &Cluster, node: u64, case: &str) -> proto::GetStatusResponse {
-    let status = eventually("the node is closed", PATIENCE, async || {
+    let status = eventually("the node is closed", TIMEOUT, async || {
         let status = cluster.status(node).await.map_err(|error| error.to_string())?;
         if status.phase() == proto::NodePhase::Quarantined {
             Ok(status)
@@ -74,9 +74,9 @@ async fn closed(cluster: &Cluster, node: u64, case: &str) -> proto::GetStatusRes
     assert_eq!(status.node_id, node);
     let health = cluster.entry(node).health;
     assert_eq!(get(health, "/livez").await.0, 200, "a restart would mend nothing");
-    let (code, told) = get(health, "/readyz").await;
+    let (code, stderr) = get(health, "/readyz").await;
     assert_eq!(code, 503);
-    assert!(told.contains(&status.reason) && told.contains(&status.remedy), "{told}");
+    assert!(stderr.contains(&status.reason) && stderr.contains(&status.remedy), "{stderr}");
     let there = Desk::connect(
         &cluster.file,
         cluster.identity("operator", people::OFFICER),
@@ -117,9 +117,9 @@ async fn damaged_data_close_the_node_and_say_so() {
         ("manifest removed", |data| {
             fs::remove_file(&files(data, "MANIFEST-", "")[0]).expect("the test's own files")
         }),
-        ("manifest rotten", |data| rot(&files(data, "MANIFEST-", "")[0])),
+        ("manifest rotten", |data| corrupt(&files(data, "MANIFEST-", "")[0])),
         ("table removed", |data| fs::remove_file(&files(data, "", ".sst")[0]).expect("the test's own files")),
-        ("tables rotten", |data| files(data, "", ".sst").iter().for_each(|path| rot(path))),
+        ("tables rotten", |data| files(data, "", ".sst").iter().for_each(|path| corrupt(path))),
     ];
     for (n, (name, damage)) in damages.into_iter().enumerate() {
         println!("{name}");
@@ -183,7 +183,7 @@ async fn verify_finds_rot_and_changes_nothing() {
     let read_identity = || fs::read(&identity).expect("the node has an identity file");
     let before = read_identity();
     officer.add(&case, "последний").await.expect("a document is added");
-    eventually("identity records the end of the log", PATIENCE, async || {
+    eventually("identity records the end of the log", TIMEOUT, async || {
         if read_identity() == before { Err("unchanged") } else { Ok(()) }
     })
     .await;
@@ -197,8 +197,8 @@ async fn verify_finds_rot_and_changes_nothing() {
         let report: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
         (output.status.code(), report, String::from_utf8_lossy(&output.stderr).into_owned())
     };
-    let (code, report, told) = verify(&data);
-    assert_eq!(code, Some(0), "{told}");
+    let (code, report, stderr) = verify(&data);
+    assert_eq!(code, Some(0), "{stderr}");
     assert_eq!(
         (
             report["faults"].as_array().expect("the report has this list").len(),
@@ -216,13 +216,13 @@ async fn verify_finds_rot_and_changes_nothing() {
     );
 
     // Corruption in the middle of the log loses synced entries, which `identity` reveals.
-    rot(&log);
-    let (code, report, told) = verify(&data);
+    corrupt(&log);
+    let (code, report, stderr) = verify(&data);
     assert_eq!(code, Some(1), "{report}");
     assert!(
-        told.contains("was synced")
+        stderr.contains("was synced")
             && report["doubts"].as_array().expect("the report has this list").len() == 1,
-        "{told} {report}"
+        "{stderr} {report}"
     );
 
     // Corruption in the last record may escape `identity`, but always produces a warning.
@@ -232,7 +232,7 @@ async fn verify_finds_rot_and_changes_nothing() {
     let last = bytes.iter().rposition(|byte| *byte != 0).expect("the test's own files");
     bytes[last] ^= 0x55;
     fs::write(&log, bytes).expect("the test's own files");
-    let (code, report, told) = verify(&data);
-    println!("a flipped byte in the last record: exit {code:?}, {told}");
+    let (code, report, stderr) = verify(&data);
+    println!("a flipped byte in the last record: exit {code:?}, {stderr}");
     assert!(!report["doubts"].as_array().expect("the report has this list").is_empty(), "{report}");
 }

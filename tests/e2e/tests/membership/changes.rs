@@ -1,7 +1,7 @@
 //! The members change under load: the cluster grows and shrinks, machines are replaced and come back wiped, and every
 //! refusal says why.
 
-use super::{WATCHED, WITHIN, WRITERS, check, farewell, quorum, short, start, stop_and_verify, voters};
+use super::{WATCHED, WITHIN, WRITERS, check, quorum, retire_removed, short, start, stop_and_verify, voters};
 use futures::future::{Either, select};
 use okno_client::{CallOptions, Class, v1 as proto};
 use okno_e2e::{
@@ -16,7 +16,7 @@ use okno_e2e::{
 use std::{pin::pin, time::Duration};
 
 /// Deadline of a call to a node that has no peers to forward it to.
-const ALONE: Duration = Duration::from_secs(3);
+const ISOLATED_DEADLINE: Duration = Duration::from_secs(3);
 /// The feature level that introduces ticket notes.
 const NOTES_LEVEL: u32 = 4;
 
@@ -52,7 +52,7 @@ async fn one_grows_to_five_and_shrinks_to_one_under_load() {
         let removed = cluster.remove_member(node).await.done();
         assert!(!quorum(&removed, "after").0.contains(&node), "{removed}");
         load.progress(50).await;
-        farewell(&mut cluster, node).await;
+        retire_removed(&mut cluster, node).await;
     }
     assert_eq!(voters(&cluster).await.len(), 3);
 
@@ -64,7 +64,7 @@ async fn one_grows_to_five_and_shrinks_to_one_under_load() {
     // And down to one.
     while let [node, _, ..] = cluster.ids()[..] {
         cluster.remove_member(node).await.done();
-        farewell(&mut cluster, node).await;
+        retire_removed(&mut cluster, node).await;
         load.progress(50).await;
     }
     let last = cluster.ids()[0];
@@ -117,7 +117,7 @@ async fn what_cannot_be_is_refused_and_says_why() {
     let used = oknoctl(&cluster, &["member", "add", "4", "--address", &four]).await.refused();
     assert_eq!(used, "MEMBER_ID_USED");
     cluster.start_node(4);
-    farewell(&mut cluster, 4).await;
+    retire_removed(&mut cluster, 4).await;
 
     // With one voter down, removing a live one would lose the quorum. The one that is down may be removed.
     let (leader, _) = cluster.wait_ready().await;
@@ -183,7 +183,7 @@ async fn a_node_that_follows_has_its_leader_change_the_members() {
     let four = cluster.entry(4).peers.to_string();
     let add = ["member", "add", "4", "--address", &four];
     let at = |node: u64, arguments: &[&str]| [&["--node", &node.to_string()], arguments].concat().join(" ");
-    let asked = async |cluster: &okno_e2e::cluster::Cluster, node: u64, arguments: &[&str]| {
+    let run_at = async |cluster: &okno_e2e::cluster::Cluster, node: u64, arguments: &[&str]| {
         let line = at(node, arguments);
         oknoctl(cluster, &line.split(' ').collect::<Vec<_>>()).await
     };
@@ -191,26 +191,26 @@ async fn a_node_that_follows_has_its_leader_change_the_members() {
     // served it.
     let (follower, dry) = eventually("the leader plans it for another", WITHIN, async || {
         let follower = cluster.follower().await;
-        let dry = asked(&cluster, follower, &[&add[..], &["--dry-run"]].concat()).await.done();
+        let dry = run_at(&cluster, follower, &[&add[..], &["--dry-run"]].concat()).await.done();
         if dry["served_by"].as_u64() == Some(follower) { Err(dry) } else { Ok((follower, dry)) }
     })
     .await;
     assert_eq!(dry["index"], 0, "{dry}");
     assert_eq!(quorum(&dry, "after"), (vec![1, 2, 3], vec![4], 2), "{dry}");
 
-    let added = asked(&cluster, follower, &add).await.done();
+    let added = run_at(&cluster, follower, &add).await.done();
     assert!(added["index"].as_u64().is_some_and(|index| index > 0), "{added}");
-    assert_eq!(asked(&cluster, follower, &add).await.done()["already"], true);
-    let early = asked(&cluster, follower, &["member", "promote", "4"]).await.refused();
+    assert_eq!(run_at(&cluster, follower, &add).await.done()["already"], true);
+    let early = run_at(&cluster, follower, &["member", "promote", "4"]).await.refused();
     assert!(["LEARNER_BEHIND", "FEATURE_LEVEL_UNSUPPORTED"].contains(&early.as_str()), "{early}");
-    asked(&cluster, follower, &["member", "remove", "4"]).await.done();
-    assert_eq!(asked(&cluster, follower, &add).await.refused(), "MEMBER_ID_USED");
+    run_at(&cluster, follower, &["member", "remove", "4"]).await.done();
+    assert_eq!(run_at(&cluster, follower, &add).await.refused(), "MEMBER_ID_USED");
     cluster.retire(4);
 
     // The leader can be removed through another node; it hands over leadership first.
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
-    asked(&cluster, follower, &["member", "remove", &leader.to_string()]).await.done();
-    farewell(&mut cluster, leader).await;
+    run_at(&cluster, follower, &["member", "remove", &leader.to_string()]).await.done();
+    retire_removed(&mut cluster, leader).await;
     let left: Vec<u64> = (1..=3).filter(|node| *node != leader).collect();
     assert_eq!(voters(&cluster).await, left);
     cluster.assert_alike().await;
@@ -227,8 +227,8 @@ async fn a_wiped_machine_comes_back_under_a_new_id_only() {
     load.progress(200).await;
 
     // With an empty directory it does not start.
-    let (status, said) = cluster.start_refused(lost, WITHIN);
-    assert!(!status.success() && said.contains("never used"), "{status}: {said}");
+    let (status, stderr) = cluster.start_refused(lost, WITHIN);
+    assert!(!status.success() && stderr.contains("never used"), "{status}: {stderr}");
     // Joining under its old id is refused: the list of founders has it.
     let entry = cluster.entry(lost).clone();
     let refused = cluster.init_joiner(&entry).expect_err("a founder does not join");
@@ -296,7 +296,7 @@ async fn the_leaders_machine_is_replaced_under_load() {
     let replaced = oknoctl(&cluster, &replace).await;
     assert_eq!((replaced.code, replaced.answers.len()), (0, 2), "{replaced:?}");
     println!("replaced within {:?}", replaced.took);
-    farewell(&mut cluster, old).await;
+    retire_removed(&mut cluster, old).await;
     load.progress(100).await;
     cluster.wait_installed(4, WITHIN).await;
     check(&mut cluster, load).await;
@@ -336,7 +336,7 @@ async fn who_was_away_while_taken_out_is_told_so() {
     assert_eq!(health.status(), 503, "{health:?}");
     cluster.terminate(gone).await;
     cluster.start_node(gone);
-    farewell(&mut cluster, gone).await;
+    retire_removed(&mut cluster, gone).await;
     let seen = members::members(&cluster.status(cluster.leader().await).await.expect("it answers"));
     assert_eq!(seen.len(), 2, "{seen:?}");
     check(&mut cluster, load).await;
@@ -359,7 +359,7 @@ async fn who_stood_still_while_taken_out_is_told_so() {
     .await;
     cluster.remove_member(still).await.done();
     cluster.resume(still);
-    farewell(&mut cluster, still).await;
+    retire_removed(&mut cluster, still).await;
     load.progress(50).await;
     check(&mut cluster, load).await;
 }
@@ -393,27 +393,27 @@ async fn who_has_not_heard_of_the_level_refuses_nothing_for_it() {
     })
     .await;
     assert_eq!(level, 1);
-    let apart = cluster.desk_at(2, "operator", OFFICER);
+    let isolated = cluster.desk_at(2, "operator", OFFICER);
     let note = || proto::SetTicketNoteRequest {
         meta: None,
         office: QUIET_OFFICE.into(),
         ticket: Some(reference(&ticket)),
         note: "с коляской".into(),
     };
-    let options = CallOptions { deadline: Some(ALONE), once: true, ..CallOptions::default() };
-    let error = apart.client.call_with(note(), options).await.expect_err("it has nobody to ask");
+    let options = CallOptions { deadline: Some(ISOLATED_DEADLINE), once: true, ..CallOptions::default() };
+    let error = isolated.client.call_with(note(), options).await.expect_err("it has nobody to ask");
     // Whether the node or the client times out first, the caller may retry elsewhere.
     assert_ne!(error.class(), Class::Refused, "{error}");
 
     cluster.add_voter(2, WITHIN).await;
     at_level(&cluster, 2).await;
-    apart.call(note()).await.expect("it has heard of the level");
+    isolated.call(note()).await.expect("it has heard of the level");
     // The office's people see the note, a kiosk does not.
     let noted = async |desk: okno_e2e::desk::Desk| {
         let tickets = desk.tickets(QUIET_OFFICE).await.expect("tickets are listed");
         tickets.into_iter().map(|ticket| ticket.note).collect::<Vec<_>>()
     };
-    assert_eq!(noted(apart).await, ["с коляской"]);
+    assert_eq!(noted(isolated).await, ["с коляской"]);
     assert_eq!(noted(cluster.desk_at(2, "kiosk", BUSY_KIOSK)).await, [""]);
     stop_and_verify(&mut cluster).await;
 }

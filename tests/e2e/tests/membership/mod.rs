@@ -59,7 +59,7 @@ async fn stop_and_verify(cluster: &mut Cluster) {
 }
 
 /// Checks that a removed node reports its removal, then stops it and drops it from the harness.
-async fn farewell(cluster: &mut Cluster, node: u64) {
+async fn retire_removed(cluster: &mut Cluster, node: u64) {
     let (reason, remedy) = cluster.wait_closed(node, WITHIN).await;
     assert!(reason.starts_with("removed") && remedy.contains("okno init --join"), "{reason}; {remedy}");
     cluster.terminate(node).await;

@@ -91,8 +91,8 @@ async fn all_members_move_while_they_are_stopped() {
     for node in &ids {
         // The command is idempotent.
         for _ in 0..2 {
-            let told = okno(&["move", "--dir", &data(&cluster, *node), "--members", &list]);
-            assert!(told.status.success(), "{told:?}");
+            let output = okno(&["move", "--dir", &data(&cluster, *node), "--members", &list]);
+            assert!(output.status.success(), "{output:?}");
         }
     }
     cluster.start_all();

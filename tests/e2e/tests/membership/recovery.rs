@@ -7,13 +7,13 @@ use okno_e2e::{
     cluster::Cluster,
     eventually,
     load::Load,
-    members::{Said, names, oknoctl},
+    members::{CtlOutput, names, oknoctl},
 };
 use std::{collections::BTreeMap, path::Path, time::Instant};
 use uuid::Uuid;
 
 /// `oknoctl recover` of a node's directory.
-async fn recover(cluster: &Cluster, node: u64, confirm: Option<&str>) -> Said {
+async fn recover(cluster: &Cluster, node: u64, confirm: Option<&str>) -> CtlOutput {
     let data = text(&cluster.entry(node).data);
     let mut arguments = vec!["recover", "--data-dir", &data];
     arguments.extend(confirm.iter().flat_map(|id| ["--confirm", *id]));
@@ -42,10 +42,14 @@ async fn refound(cluster: &mut Cluster, node: u64, at_least: u64) -> (Uuid, u64)
     let old = cluster.file.cluster_id.to_string();
     let data = cluster.entry(node).data.clone();
     let before = contents(&data);
-    let looked = recover(cluster, node, None).await.done();
-    assert_eq!((&looked["dry_run"], &looked["cluster"]), (&true.into(), &old.as_str().into()), "{looked}");
-    let last = looked["last_index"].as_u64().expect("an index");
-    assert!(last >= at_least, "{looked}");
+    let inspected = recover(cluster, node, None).await.done();
+    assert_eq!(
+        (&inspected["dry_run"], &inspected["cluster"]),
+        (&true.into(), &old.as_str().into()),
+        "{inspected}"
+    );
+    let last = inspected["last_index"].as_u64().expect("an index");
+    assert!(last >= at_least, "{inspected}");
     assert!(contents(&data) == before, "a look changes nothing");
     let other = recover(cluster, node, Some(&Uuid::new_v4().to_string())).await;
     assert_eq!(other.code, 2, "{other:?}");
@@ -62,8 +66,8 @@ async fn refound(cluster: &mut Cluster, node: u64, at_least: u64) -> (Uuid, u64)
     let id: Uuid = made["cluster"].as_str().and_then(|id| id.parse().ok()).expect("a cluster id");
     assert_ne!(id.to_string(), old);
     // Settings of the old cluster do not start it.
-    let (status, said) = cluster.start_refused(node, WITHIN);
-    assert!(!status.success() && said.contains("belongs to cluster"), "{status}: {said}");
+    let (status, stderr) = cluster.start_refused(node, WITHIN);
+    assert!(!status.success() && stderr.contains("belongs to cluster"), "{status}: {stderr}");
     cluster.refound(node, id);
     cluster.assert_verified(node);
     cluster.start_node(node);

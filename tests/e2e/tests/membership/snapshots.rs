@@ -25,7 +25,7 @@ const KILLS: u64 = 4;
 /// Keeps writing until the log is compacted past index `away_has`.
 async fn outrun(cluster: &Cluster, load: &Load, away_has: u64) {
     load.progress(150).await;
-    cluster.wait_cut(away_has, WITHIN).await;
+    cluster.wait_truncated(away_has, WITHIN).await;
 }
 
 #[tokio::test]
@@ -97,9 +97,9 @@ async fn reach(cluster: &Cluster, node: u64, moment: Moment) {
         }
         Moment::Whole(time) => {
             // Once the node responds, it has cleaned up after the previous kill.
-            eventually("it is up", WITHIN, async || cluster.shown(node, INSTALLED).await).await;
+            eventually("it is up", WITHIN, async || cluster.metric(node, INSTALLED).await).await;
             eventually("all files are here", WITHIN, async || {
-                let (now, installed) = (cluster.databases(node), cluster.shown(node, INSTALLED).await);
+                let (now, installed) = (cluster.databases(node), cluster.metric(node, INSTALLED).await);
                 if now.len() > 1 || installed == Ok(1.0) { Ok(()) } else { Err(now) }
             })
             .await;

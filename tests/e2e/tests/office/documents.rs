@@ -7,7 +7,7 @@ use okno_e2e::{
     cluster::Cluster,
     desk::Desk,
     eventually,
-    office::{self, Machine, Setup, WITHIN},
+    office::{self, OfficeServer, Setup, WITHIN},
     people::{self, BUSY_OFFICE, QUIET_OFFICE as OFFICE},
 };
 use proto::{
@@ -54,10 +54,10 @@ async fn add_scan(desk: &Desk, case: &str, document: u32, file: &proto::FileRef)
 }
 
 /// Returns true if any file below the folder contains these bytes.
-fn lies_in(folder: &Path, bytes: &[u8]) -> bool {
+fn is_stored_in(folder: &Path, bytes: &[u8]) -> bool {
     std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).any(|path| {
         if path.is_dir() {
-            return lies_in(&path, bytes);
+            return is_stored_in(&path, bytes);
         }
         std::fs::read(path).unwrap_or_default().windows(bytes.len()).any(|seen| seen == bytes)
     })
@@ -81,16 +81,16 @@ async fn recorded(cluster: &Cluster, texts: &[&str]) {
 async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_breaks_again() {
     let (cluster, _time) = office::cluster(1).await;
     let (account, centre) = (office::officer(&cluster).await, cluster.officer());
-    let mut machine = Machine::start(&cluster, Setup::default()).await;
-    let officer = machine.sign_in(&account).await.unwrap();
+    let mut server = OfficeServer::start(&cluster, Setup::default()).await;
+    let officer = server.sign_in(&account).await.unwrap();
 
     // While online, print a receipt and upload a scan that no case refers to yet.
     let early = office::apply(&officer, OFFICE, 1).await.unwrap();
     let early_receipt = receipt(&officer, &early.case_id).await;
     let early_scan = officer.client.upload_file(OFFICE, "1.png", &scan(1, 4_000)).await.unwrap();
-    machine.settled().await;
-    machine.line.cut();
-    machine.wait("alone").await;
+    server.settled().await;
+    server.link.cut();
+    server.wait("alone").await;
 
     // The office does not have these files' bytes. The visitor still gets the receipt, and the scan can still
     // be attached.
@@ -117,11 +117,11 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
     // Nothing of it can be read on the disk, and a loss of power loses no file.
     let sheet = proto::GetSheetRequest { file: file_of(&late_receipt), read: None };
     assert_eq!(officer.call(sheet.clone()).await.unwrap().sheet, late_receipt.sheet);
-    machine.until("four files wait", |status| status.files == 4).await;
-    machine.reopen().await;
-    assert_eq!(machine.wait("alone").await.files, 4);
+    server.until("four files wait", |status| status.files == 4).await;
+    server.reopen().await;
+    assert_eq!(server.wait("alone").await.files, 4);
     for bytes in [&large[1_000..1_032], &late_receipt.sheet.as_bytes()[..32], b"CaseService/GetCase"] {
-        assert!(!lies_in(&machine.data, bytes));
+        assert!(!is_stored_in(&server.data, bytes));
     }
     // These calls produce security log entries. As on a node, the last 200 ms before a power loss may be
     // missing.
@@ -133,9 +133,9 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
 
     // The case reaches the cluster long before its scan, which is reported as in transit. The office still
     // serves the scan.
-    machine.line.narrow(256, Duration::from_millis(20));
-    machine.line.mend();
-    machine.wait("linked").await;
+    server.link.narrow(256, Duration::from_millis(20));
+    server.link.restore();
+    server.wait("linked").await;
     assert_eq!(centre.case(&late.case_id).await.unwrap().number, late.number);
     eventually("the scan is awaited", WITHIN, async || {
         let found =
@@ -157,13 +157,13 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
         (bytes > 300_000).then_some(()).ok_or(bytes)
     })
     .await;
-    machine.line.cut();
-    assert!(machine.wait("alone").await.files > 0);
-    let (crossed, before) = (unfinished(&cluster), machine.line.bytes());
-    machine.line.narrow(10_000, Duration::ZERO);
-    machine.line.mend();
-    machine.settled().await;
-    let sent = machine.line.bytes() - before;
+    server.link.cut();
+    assert!(server.wait("alone").await.files > 0);
+    let (crossed, before) = (unfinished(&cluster), server.link.bytes());
+    server.link.narrow(10_000, Duration::ZERO);
+    server.link.restore();
+    server.settled().await;
+    let sent = server.link.bytes() - before;
     assert!(sent < large.len() as u64 - crossed / 2, "{sent} bytes after {crossed} had crossed");
 
     let (file, bytes) = centre.client.download_file(&large_scan.id).await.unwrap();
@@ -180,7 +180,7 @@ async fn papers_made_alone_reach_the_cluster_byte_for_byte_over_a_line_that_brea
         });
         assert_eq!(kept.await.holders, [1]);
         eventually("the office's copy is gone", WITHIN, async || {
-            let copy = machine.data.join("blobs").join(&id[..2]).join(id);
+            let copy = server.data.join("blobs").join(&id[..2]).join(id);
             if copy.exists() { Err(copy) } else { Ok(()) }
         })
         .await;
@@ -200,8 +200,8 @@ async fn shows(watch: &mut BoardWatch, board: &mut Board, tickets: &[&proto::Tic
             let frame = watch.next().await.unwrap();
             anew |= frame.anew;
             board.take(&frame);
-            let shown = board.entries().into_iter().map(|entry| &entry.ticket.as_ref().unwrap().number);
-            if shown.eq(tickets.iter().map(|ticket| &ticket.number)) {
+            let displayed = board.entries().into_iter().map(|entry| &entry.ticket.as_ref().unwrap().number);
+            if displayed.eq(tickets.iter().map(|ticket| &ticket.number)) {
                 return;
             }
         }
@@ -228,9 +228,8 @@ async fn alone_nothing_is_said_not_to_exist_and_boards_and_tokens_cross_between_
     let withdraw = proto::WithdrawStep { reason: "передумал".into() };
     centre.step(&closed.case_id, proto::advance_case_request::Step::Withdraw(withdraw)).await.unwrap();
     let open = office::apply(&centre, OFFICE, 2).await.unwrap();
-    let machine = Machine::start(&cluster, Setup::default()).await;
-    let (officer, screen) =
-        (machine.sign_in(&account).await.unwrap(), machine.sign_in(&screen).await.unwrap());
+    let server = OfficeServer::start(&cluster, Setup::default()).await;
+    let (officer, screen) = (server.sign_in(&account).await.unwrap(), server.sign_in(&screen).await.unwrap());
 
     let request = proto::WatchBoardRequest { office: OFFICE.into(), ..Default::default() };
     let (mut watch, mut board) = (BoardWatch::new(screen.client.clone(), request), Board::default());
@@ -244,8 +243,8 @@ async fn alone_nothing_is_said_not_to_exist_and_boards_and_tokens_cross_between_
         QueueWatch::new(officer.client.clone(), request)
     };
     let of_the_cluster = centre.case_local(&open.case_id).await.unwrap().0.resume_token;
-    machine.line.cut();
-    machine.wait("alone").await;
+    server.link.cut();
+    server.wait("alone").await;
 
     officer.begin(&first, "1").await.unwrap();
     officer.finish(&first, "1").await.unwrap();
@@ -293,27 +292,27 @@ async fn alone_nothing_is_said_not_to_exist_and_boards_and_tokens_cross_between_
     assert_eq!(refusals, ["LINE_NEEDED"; 9]);
 
     // Checking a password takes 19 MiB, so checks run one at a time.
-    let before = machine.peak_memory();
-    futures::future::try_join_all((0..6).map(|_| machine.sign_in(&account))).await.unwrap();
-    assert!(machine.peak_memory() - before < 57 << 20, "{} bytes after {before}", machine.peak_memory());
+    let before = server.peak_memory();
+    futures::future::try_join_all((0..6).map(|_| server.sign_in(&account))).await.unwrap();
+    assert!(server.peak_memory() - before < 57 << 20, "{} bytes after {before}", server.peak_memory());
 
     // The office server grants workstation leases, and the queue sees a workstation attach and leave.
     let (up, sent) = tokio::sync::mpsc::channel(2);
-    let say = async |message| up.send(proto::AttachRequest { message: Some(message) }).await.unwrap();
+    let send = async |message| up.send(proto::AttachRequest { message: Some(message) }).await.unwrap();
     officer
         .call(proto::OpenWindowRequest { meta: None, office: OFFICE.into(), window: "2".into() })
         .await
         .unwrap();
-    say(Up::Hello(proto::AttachHello { workstation: "ws-tikhaya-2".into(), ..Default::default() })).await;
+    send(Up::Hello(proto::AttachHello { workstation: "ws-tikhaya-2".into(), ..Default::default() })).await;
     let mut down = officer.client.attach(None, ReceiverStream::new(sent)).await.unwrap();
     let leased = down.message().await.unwrap().unwrap().message;
     assert!(matches!(leased, Some(proto::attach_response::Message::Lease(_))), "{leased:?}");
     window_is(&officer, |window| window.attached).await;
-    say(Up::Detach(Default::default())).await;
+    send(Up::Detach(Default::default())).await;
     window_is(&officer, |window| window.unattended).await;
 
-    machine.line.mend();
-    machine.settled().await;
+    server.link.restore();
+    server.settled().await;
     officer.begin(&second, "1").await.unwrap();
     officer.finish(&second, "1").await.unwrap();
     let third = officer.call_next(OFFICE, "1").await.unwrap();
@@ -326,20 +325,20 @@ async fn a_request_made_alone_waits_and_leaves_once_with_its_bytes() {
     let (cluster, _time) = office::cluster(1).await;
     let (account, admin) = (office::officer(&cluster).await, cluster.admin());
     admin.call(channel::install(&channel::module(&Policy::default()))).await.unwrap();
-    let machine = Machine::start(&cluster, Setup::default()).await;
-    let officer = machine.sign_in(&account).await.unwrap();
-    machine.line.cut();
-    machine.wait("alone").await;
+    let server = OfficeServer::start(&cluster, Setup::default()).await;
+    let officer = server.sign_in(&account).await.unwrap();
+    server.link.cut();
+    server.wait("alone").await;
 
     let case = office::apply(&officer, OFFICE, 1).await.unwrap().case_id;
     let body = channel::body_of(&case);
-    officer.call(channel::ask(&case, "extract", &body)).await.unwrap();
+    officer.call(channel::outbound_request(&case, "extract", &body)).await.unwrap();
     let made = channel::exchanges(&officer, &case).await.unwrap().exchanges;
     assert_eq!(made.len(), 1);
     let proposals = proto::ProposeRequestsRequest { case_id: case.clone(), read: None };
     officer.call(proposals).await.unwrap();
-    machine.line.mend();
-    machine.settled().await;
+    server.link.restore();
+    server.settled().await;
 
     let connector = channel::connector(&cluster, "egrn-1");
     let pull = || proto::PullMessagesRequest {

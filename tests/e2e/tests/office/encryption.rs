@@ -4,7 +4,7 @@ use okno_client::v1 as proto;
 use okno_e2e::{
     cluster::{bare, sibling},
     desk::{self, Desk},
-    office::{self, Machine, PASSWORD, Setup, WITHIN},
+    office::{self, OfficeServer, PASSWORD, Setup, WITHIN},
     people::{self, QUIET_OFFICE as OFFICE},
 };
 use proto::advance_case_request::Step;
@@ -16,14 +16,14 @@ const SCAN: &[u8] = include_bytes!("../../samples/page.jpg");
 const DAY: Duration = Duration::from_secs(86_400);
 
 /// The data that one reception stores: a case, a scan and a printed receipt.
-struct Papers {
+struct Reception {
     case: proto::Case,
     scan: String,
     sheet: String,
     print: String,
 }
 
-async fn receive(officer: &Desk) -> Papers {
+async fn receive(officer: &Desk) -> Reception {
     let mut person = people::person(1);
     person.name.as_mut().unwrap().last_name = NAME.into();
     person.contact = Some(proto::Contact { phone: format!("+7{TELEPHONE}"), ..Default::default() });
@@ -47,22 +47,25 @@ async fn receive(officer: &Desk) -> Papers {
     let printed = officer.call(form).await.unwrap();
     assert!(printed.sheet.contains(NAME), "{}", printed.sheet);
     let print = printed.print.unwrap_or_else(|| panic!("not kept: {}", printed.not_kept)).file.unwrap().id;
-    Papers { case: officer.case(&case_id).await.unwrap(), scan, sheet: printed.sheet, print }
+    Reception { case: officer.case(&case_id).await.unwrap(), scan, sheet: printed.sheet, print }
 }
 
-async fn assert_kept(officer: &Desk, papers: &Papers) {
-    let case = officer.case(&papers.case.case_id).await.unwrap();
+async fn assert_stored(officer: &Desk, reception: &Reception) {
+    let case = officer.case(&reception.case.case_id).await.unwrap();
     assert!(!case.number.is_empty());
-    assert_eq!((case.number, case.applicants), (papers.case.number.clone(), papers.case.applicants.clone()));
-    assert!(officer.client.download_file(&papers.scan).await.unwrap().1 == SCAN, "the scan differs");
-    let again = proto::GetSheetRequest { file: papers.print.clone(), read: None };
-    assert_eq!(officer.call(again).await.unwrap().sheet, papers.sheet);
+    assert_eq!(
+        (case.number, case.applicants),
+        (reception.case.number.clone(), reception.case.applicants.clone())
+    );
+    assert!(officer.client.download_file(&reception.scan).await.unwrap().1 == SCAN, "the scan differs");
+    let again = proto::GetSheetRequest { file: reception.print.clone(), read: None };
+    assert_eq!(officer.call(again).await.unwrap().sheet, reception.sheet);
 }
 
 /// Asserts that neither the data directory nor the log reveals any data of the reception or any unlock
 /// secret.
-fn assert_nothing_readable(machine: &Machine, papers: &Papers) {
-    let words = [
+fn assert_nothing_readable(server: &OfficeServer, reception: &Reception) {
+    let secrets = [
         NAME,
         &NAME.to_lowercase(),
         &NAME.to_uppercase(),
@@ -70,78 +73,81 @@ fn assert_nothing_readable(machine: &Machine, papers: &Papers) {
         PASSWORD,
         "$argon2",
         &people::snils(1),
-        &papers.case.number,
-        &machine.recovery,
-        &machine.recovery.replace('-', ""),
+        &reception.case.number,
+        &server.recovery,
+        &server.recovery.replace('-', ""),
     ];
     // Sample chunks of the scan and the receipt, skipping low-entropy ones that could match by chance.
     let varied = |piece: &&[u8]| piece.iter().collect::<BTreeSet<_>>().len() > 12;
-    let pieces: BTreeSet<&[u8]> =
-        [SCAN, papers.sheet.as_bytes()].iter().flat_map(|all| all.chunks_exact(32).filter(varied)).collect();
+    let pieces: BTreeSet<&[u8]> = [SCAN, reception.sheet.as_bytes()]
+        .iter()
+        .flat_map(|all| all.chunks_exact(32).filter(varied))
+        .collect();
     assert!(pieces.len() > 100);
-    let mut found = vec![("the log".to_owned(), machine.log().into_bytes())];
-    for entry in walkdir::WalkDir::new(&machine.data) {
+    let mut found = vec![("the log".to_owned(), server.log().into_bytes())];
+    for entry in walkdir::WalkDir::new(&server.data) {
         let entry = entry.unwrap();
         let name = entry.path().display().to_string();
-        assert!(!words.iter().any(|word| name.contains(word)), "{name}");
+        assert!(!secrets.iter().any(|word| name.contains(word)), "{name}");
         if entry.file_type().is_file() {
             found.push((name, std::fs::read(entry.path()).unwrap()));
         }
     }
     for (name, bytes) in &found {
         let text = String::from_utf8_lossy(bytes);
-        for word in words {
+        for word in secrets {
             assert!(!text.contains(word), "{name} holds {word}");
         }
         // Skip runs of zeros, which are space that was never written.
         let mut windows = bytes.windows(32).filter(|window| window[..4] != [0; 4]);
         assert!(!windows.any(|window| pieces.contains(window)), "{name} holds a piece of a paper");
     }
-    for (what, id) in [("scan", &papers.scan), ("receipt", &papers.print)] {
+    for (what, id) in [("scan", &reception.scan), ("receipt", &reception.print)] {
         assert!(found.iter().any(|(name, _)| name.contains(&id[8..])), "the {what} was among the files");
     }
-    assert_eq!(std::fs::metadata(&machine.data).unwrap().permissions().mode() & 0o077, 0);
+    assert_eq!(std::fs::metadata(&server.data).unwrap().permissions().mode() & 0o077, 0);
 }
 
 #[tokio::test]
 async fn a_switched_off_disk_shows_nothing_and_opens_by_its_recovery_code_or_by_the_line() {
     let (cluster, _) = office::cluster(1).await;
     let account = office::officer(&cluster).await;
-    let mut machine = Machine::start(&cluster, Setup::default()).await;
-    machine.line.cut();
-    machine.wait("alone").await;
-    let papers = receive(&machine.sign_in(&account).await.unwrap()).await;
-    machine.kill();
-    assert_nothing_readable(&machine, &papers);
+    let mut server = OfficeServer::start(&cluster, Setup::default()).await;
+    server.link.cut();
+    server.wait("alone").await;
+    let reception = receive(&server.sign_in(&account).await.unwrap()).await;
+    server.kill();
+    assert_nothing_readable(&server, &reception);
 
     // The power is back, but the link is still down.
-    machine.run();
-    machine.wait("locked").await;
-    let last = if machine.recovery.ends_with('7') { '8' } else { '7' };
-    let slip = format!("{}{last}", &machine.recovery[..machine.recovery.len() - 1]);
+    server.run();
+    server.wait("locked").await;
+    let last = if server.recovery.ends_with('7') { '8' } else { '7' };
+    let mistyped = format!("{}{last}", &server.recovery[..server.recovery.len() - 1]);
     let mut other =
-        Machine::prepare(&cluster, Setup { office: people::BUSY_OFFICE.into(), ..Setup::default() }).await;
+        OfficeServer::prepare(&cluster, Setup { office: people::BUSY_OFFICE.into(), ..Setup::default() })
+            .await;
     let foreign = other.join(&office::invite(&cluster, people::BUSY_OFFICE, 0).await.0).await.unwrap();
-    let said = [machine.unlock(&slip).await.unwrap_err(), machine.unlock(&foreign).await.unwrap_err()];
-    assert!(said[0].contains("has a slip") && said[1].contains("not this machine's"), "{said:?}");
-    assert_eq!(machine.status().await.unwrap().state, "locked");
-    let status = String::from_utf8(machine.command(&["status"]).await.stdout).unwrap();
+    let output = [server.unlock(&mistyped).await.unwrap_err(), server.unlock(&foreign).await.unwrap_err()];
+    assert!(output[0].contains("has a slip") && output[1].contains("not this machine's"), "{output:?}");
+    assert_eq!(server.status().await.unwrap().state, "locked");
+    let status = String::from_utf8(server.command(&["status"]).await.stdout).unwrap();
     assert!(status.contains("\"untold\": null") && status.contains("\"files\": null"), "{status}");
-    machine.unlock(&machine.recovery.to_lowercase().replace('-', " ")).await.unwrap();
-    let waiting = machine.wait("alone").await;
+    server.unlock(&server.recovery.to_lowercase().replace('-', " ")).await.unwrap();
+    let waiting = server.wait("alone").await;
     assert!(waiting.untold > 0 && waiting.files >= 2, "{waiting:?}");
-    let officer = machine.sign_in(&account).await.unwrap();
-    assert_kept(&officer, &papers).await;
+    let officer = server.sign_in(&account).await.unwrap();
+    assert_stored(&officer, &reception).await;
     let next = office::apply(&officer, OFFICE, 2).await.unwrap();
-    assert_ne!(next.number, papers.case.number);
-    machine.kill();
-    assert_nothing_readable(&machine, &papers);
+    assert_ne!(next.number, reception.case.number);
+    server.kill();
+    assert_nothing_readable(&server, &reception);
 
     // With the link up, the server unlocks without the recovery code.
-    machine.line.mend();
-    machine.run();
-    machine.settled().await;
-    assert_kept(&cluster.officer(), &papers).await;
+    server.link.restore();
+    server.run();
+    server.settled().await;
+    assert_stored(&cluster.officer(), &reception).await;
     assert_eq!(cluster.officer().case(&next.case_id).await.unwrap().number, next.number);
 }
 
@@ -149,29 +155,30 @@ async fn a_switched_off_disk_shows_nothing_and_opens_by_its_recovery_code_or_by_
 async fn after_ten_days_alone_it_drops_its_key_and_decides_nothing_until_the_line_is_back() {
     let (cluster, time) = office::cluster(1).await;
     let account = office::officer(&cluster).await;
-    let mut machine = Machine::start(&cluster, Setup { time: Some(time.clone()), ..Setup::default() }).await;
-    machine.line.cut();
-    machine.wait("alone").await;
-    let first = office::apply(&machine.sign_in(&account).await.unwrap(), OFFICE, 1).await.unwrap();
+    let mut server =
+        OfficeServer::start(&cluster, Setup { time: Some(time.clone()), ..Setup::default() }).await;
+    server.link.cut();
+    server.wait("alone").await;
+    let first = office::apply(&server.sign_in(&account).await.unwrap(), OFFICE, 1).await.unwrap();
     time.forward(10 * DAY - DAY / 24);
-    let last = office::apply(&machine.sign_in(&account).await.unwrap(), OFFICE, 2).await.unwrap();
+    let last = office::apply(&server.sign_in(&account).await.unwrap(), OFFICE, 2).await.unwrap();
 
     // The key is only in the process's memory, so exiting discards it.
     time.forward(DAY / 12);
-    assert_eq!(machine.ended(WITHIN).await.expect("it ends by itself").code(), Some(75));
-    machine.run();
-    machine.wait("locked").await;
-    let said = machine.unlock(&machine.recovery).await.expect_err("the code does not begin ten more days");
-    assert!(said.contains("ten days"), "{said}");
-    assert_eq!(machine.status().await.unwrap().state, "too-long");
+    assert_eq!(server.ended(WITHIN).await.expect("it ends by itself").code(), Some(75));
+    server.run();
+    server.wait("locked").await;
+    let output = server.unlock(&server.recovery).await.expect_err("the code does not begin ten more days");
+    assert!(output.contains("ten days"), "{output}");
+    assert_eq!(server.status().await.unwrap().state, "too-long");
 
-    machine.line.mend();
-    machine.settled().await;
+    server.link.restore();
+    server.settled().await;
     for receipt in [first, last] {
         let case = cluster.officer().case(&receipt.case_id).await.unwrap();
         assert_eq!((case.number, case.opened_at), (receipt.number, receipt.case.opened_at));
     }
-    office::apply(&machine.sign_in(&account).await.unwrap(), OFFICE, 3).await.unwrap();
+    office::apply(&server.sign_in(&account).await.unwrap(), OFFICE, 3).await.unwrap();
 }
 
 #[test]

@@ -7,7 +7,7 @@ use okno_e2e::{
     desk::{self, Desk},
     eventually,
     members::oknoctl,
-    office::{self, Machine, Receipt, Setup, WITHIN},
+    office::{self, OfficeServer, Receipt, Setup, WITHIN},
     people::{self, BUSY_OFFICE, QUIET_OFFICE},
 };
 use okno_proto::metadata;
@@ -72,17 +72,17 @@ async fn table(cluster: &Cluster, arguments: &[&str]) -> String {
 }
 
 /// A raw client that calls a node as an office server's proxy does, so that tests can see the headers.
-struct ByHand {
+struct RawProxy {
     queues: QueueServiceClient<Channel>,
     pass: String,
     session: String,
 }
 
-impl ByHand {
+impl RawProxy {
     /// Creates a client with the pass that is currently on the server's disk.
-    fn new(cluster: &Cluster, certificate: &Pair, machine: &Machine, session: &str) -> Self {
+    fn new(cluster: &Cluster, certificate: &Pair, server: &OfficeServer, session: &str) -> Self {
         let file: toml::Table =
-            std::fs::read_to_string(machine.data.join("machine.toml")).unwrap().parse().unwrap();
+            std::fs::read_to_string(server.data.join("machine.toml")).unwrap().parse().unwrap();
         let text = |name: &str| file[name].as_str().map_or_else(|| file[name].to_string(), str::to_owned);
         Self {
             queues: QueueServiceClient::new(desk::channel(&cluster.file, certificate, cluster.entry(1))),
@@ -135,10 +135,14 @@ fn why(status: &tonic::Status) -> String {
 }
 
 /// Cuts the link and accepts applications offline. The link stays cut.
-async fn accept_alone(machine: &mut Machine, officer: &office::Account, visitors: &[u32]) -> Vec<Receipt> {
-    machine.line.cut();
-    machine.wait("alone").await;
-    let (officer, mut receipts) = (machine.sign_in(officer).await.unwrap(), Vec::new());
+async fn accept_offline(
+    server: &mut OfficeServer,
+    officer: &office::Account,
+    visitors: &[u32],
+) -> Vec<Receipt> {
+    server.link.cut();
+    server.wait("alone").await;
+    let (officer, mut receipts) = (server.sign_in(officer).await.unwrap(), Vec::new());
     for visitor in visitors {
         receipts.push(office::apply(&officer, QUIET_OFFICE, *visitor).await.unwrap());
     }
@@ -154,10 +158,10 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     // An invitation is good for its own office's certificate, and once.
     let invited = oknoctl(&cluster, &["office", "invite", QUIET_OFFICE]).await.done();
     let code = invited["code"].as_str().unwrap();
-    let mut first = Machine::prepare(&cluster, Setup::default()).await;
+    let mut first = OfficeServer::prepare(&cluster, Setup::default()).await;
     let mut neighbour =
-        Machine::prepare(&cluster, Setup { office: BUSY_OFFICE.into(), ..Setup::default() }).await;
-    let mut second = Machine::prepare(&cluster, Setup::default()).await;
+        OfficeServer::prepare(&cluster, Setup { office: BUSY_OFFICE.into(), ..Setup::default() }).await;
+    let mut second = OfficeServer::prepare(&cluster, Setup::default()).await;
     neighbour.join(code).await.unwrap_err();
     first.join(&okno_client::new_code(24)).await.unwrap_err();
     first.join(&code.to_lowercase().replace('-', " ")).await.unwrap();
@@ -184,7 +188,7 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     // Contact with a follower is enough to renew the lease.
     let follower = cluster.follower().await;
     let place = cluster.ids().iter().position(|node| *node == follower).unwrap();
-    first.set("cluster", "nodes", vec![first.line.nodes()[place].clone()]);
+    first.set("cluster", "nodes", vec![first.link.nodes()[place].clone()]);
     first.run();
     first.settled().await;
     is_recorded(&cluster, "disk secret of generation 1").await;
@@ -204,10 +208,12 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
 
     // With the pass, the office's own staff can work, and the response gives the index that the replica must
     // reach.
-    let own = ByHand::new(&cluster, &first.pair, &first, &officer.session);
+    let own = RawProxy::new(&cluster, &first.pair, &first, &officer.session);
     let (index, header) = eventually("a ticket through the pass", WITHIN, async || own.ticket().await).await;
     assert_eq!(header, Some(index.to_string()));
-    ByHand::new(&cluster, &first.pair, &first, &stranger.session).is_refused("OFFICE_ACCOUNT_FOREIGN").await;
+    RawProxy::new(&cluster, &first.pair, &first, &stranger.session)
+        .is_refused("OFFICE_ACCOUNT_FOREIGN")
+        .await;
     eventually("a stranger is sent to the centre", WITHIN, async || {
         first.settled().await;
         // Offline, the server does not know this account at all.
@@ -217,7 +223,7 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     .await;
 
     // A certificate without a pass is refused, and so is a pass with another office's certificate.
-    ByHand::new(&cluster, &neighbour.pair, &first, &officer.session)
+    RawProxy::new(&cluster, &neighbour.pair, &first, &officer.session)
         .is_refused("OFFICE_MACHINE_FENCED")
         .await;
     let unjoined = cluster.desk_with(&second.pair);
@@ -233,10 +239,10 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     assert_eq!(reason(cluster.desk("web", "pages").call(garbage).await), "METHOD_NOT_ALLOWED");
 
     // Of two copies of a disk, the one that started last counts; the other's streams end.
-    let mut copy = first.copy(&cluster).await;
+    let mut clone = first.clone_disk(&cluster).await;
     let mut board = own.board().await;
-    copy.run();
-    copy.settled().await;
+    clone.run();
+    clone.settled().await;
     first.wait("fenced").await;
     let ended = tokio::time::timeout(WITHIN, async {
         loop {
@@ -252,11 +258,11 @@ async fn one_machine_is_the_offices_and_only_its_people_work_through_it() {
     first.kill();
 
     // A disk image from before the last sync would reissue sequences and numbers.
-    let mut image = copy.copy(&cluster).await;
-    let receipts = accept_alone(&mut copy, &officer, &[1]).await;
-    copy.line.mend();
-    copy.settled().await;
-    copy.kill();
+    let mut image = clone.clone_disk(&cluster).await;
+    let receipts = accept_offline(&mut clone, &officer, &[1]).await;
+    clone.link.restore();
+    clone.settled().await;
+    clone.kill();
     image.run();
     image.wait("fenced").await;
     assert_eq!(listed(&cluster).await.machines[0].stage(), MachineStage::GivenUp);
@@ -271,8 +277,8 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     let officer = office::officer(&cluster).await;
     let head = office::account(&cluster, AccountKind::Operator, people::HEAD).await;
     let setup = Setup { time: Some(time.clone()), ..Setup::default() };
-    let mut old = Machine::start(&cluster, setup.clone()).await;
-    let mut receipts = accept_alone(&mut old, &officer, &[1, 2]).await;
+    let mut old = OfficeServer::start(&cluster, setup.clone()).await;
+    let mut receipts = accept_offline(&mut old, &officer, &[1, 2]).await;
 
     // When the lease lapses, the office server owns the queue, and operators get an alarm after some minutes.
     let centre = cluster.officer();
@@ -286,8 +292,8 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
     .await;
     assert_eq!(alarm(&cluster, "OFFICE_WORKS_ALONE").await, Err(()));
     time.forward(Duration::from_secs(600));
-    let said = eventually("the alarm", WITHIN, async || alarm(&cluster, "OFFICE_WORKS_ALONE").await).await;
-    assert!(said.contains("tikhaya for 1"), "{said}");
+    let text = eventually("the alarm", WITHIN, async || alarm(&cluster, "OFFICE_WORKS_ALONE").await).await;
+    assert!(text.contains("tikhaya for 1"), "{text}");
 
     // It is stolen. The head gives it up, and the hall works at the cluster.
     let give_up = proto::GiveUpMachineRequest { meta: None, office: QUIET_OFFICE.into() };
@@ -297,23 +303,23 @@ async fn a_machine_that_was_given_up_changes_nothing_until_it_is_admitted() {
 
     // With the link restored, the old server can neither sync nor proxy calls; after a restart it gets no
     // key.
-    let (told, secrets) =
+    let (synced, secrets) =
         (listed(&cluster).await.machines[0].told, recorded(&cluster, "disk secret of generation 1"));
-    old.line.mend();
+    old.link.restore();
     old.wait("fenced").await;
     assert_eq!(reason(old.sign_in(&officer).await), "OFFICE_MACHINE_FENCED");
-    ByHand::new(&cluster, &old.pair, &old, &officer.session).is_refused("OFFICE_MACHINE_FENCED").await;
+    RawProxy::new(&cluster, &old.pair, &old, &officer.session).is_refused("OFFICE_MACHINE_FENCED").await;
     old.kill();
     old.run();
     assert!(!old.wait("fenced").await.ready);
     assert!(old.unlock(&old.recovery).await.unwrap_err().contains("fenced"));
 
-    let mut new = Machine::start(&cluster, setup).await;
-    let of_new = accept_alone(&mut new, &officer, &[3, 4]).await;
-    new.line.mend();
+    let mut new = OfficeServer::start(&cluster, setup).await;
+    let of_new = accept_offline(&mut new, &officer, &[3, 4]).await;
+    new.link.restore();
     new.settled().await;
     assert_eq!(recorded(&cluster, "disk secret of generation 1"), secrets);
-    assert_eq!(listed(&cluster).await.machines[1].told, told);
+    assert_eq!(listed(&cluster).await.machines[1].told, synced);
     for receipt in &receipts {
         assert_eq!(reason(centre.case(&receipt.case_id).await), "CASE_UNKNOWN");
     }

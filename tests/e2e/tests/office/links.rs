@@ -6,7 +6,7 @@ use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_drills::load::visitors::{Ledger, Receptions};
 use okno_e2e::cluster::Cluster;
 use okno_e2e::members::oknoctl;
-use okno_e2e::office::{self, Hall, Machine, Setup, Time, WITHIN, Window};
+use okno_e2e::office::{self, Hall, OfficeServer, Setup, Time, WITHIN, Window};
 use okno_e2e::{desk, eventually, queue};
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -17,27 +17,27 @@ const DAY: Duration = Duration::from_secs(24 * 3_600);
 /// Visitors at each of three windows: more than two sync requests can hold.
 const BACKLOG: usize = 20;
 
-async fn centre(cluster: &Cluster, time: Option<&Time>) -> (Machine, Hall, Vec<Window>) {
-    let hall = Hall::furnish(cluster, OFFICE, 3).await;
+async fn centre(cluster: &Cluster, time: Option<&Time>) -> (OfficeServer, Hall, Vec<Window>) {
+    let hall = Hall::create(cluster, OFFICE, 3).await;
     let namespace = office::namespaces_here();
     if !namespace {
         eprintln!("no network namespaces here: the line goes through this process");
     }
     let setup = Setup { office: OFFICE.to_owned(), namespace, time: time.cloned(), ..Setup::default() };
-    let machine = Machine::start(cluster, setup).await;
-    let windows = hall.windows(&machine.server()).await;
-    (machine, hall, windows)
+    let server = OfficeServer::start(cluster, setup).await;
+    let windows = hall.windows(&server.server()).await;
+    (server, hall, windows)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_line_that_falls_silent_and_then_flaps_costs_seconds_and_no_paper() {
     let cluster = Cluster::start(3).await;
-    let (machine, _, windows) = centre(&cluster, None).await;
+    let (server, _, windows) = centre(&cluster, None).await;
     let ledger = Ledger::default();
     let case = windows[0].officer.call(desk::open(OFFICE, ledger.visitor())).await.unwrap().case_id;
 
-    machine.settled().await;
-    machine.line.silence();
+    server.settled().await;
+    server.link.silence();
     let broken = Instant::now();
     windows[0].officer.add(&case, "после обрыва").await.unwrap();
     let waited = broken.elapsed();
@@ -45,27 +45,27 @@ async fn a_line_that_falls_silent_and_then_flaps_costs_seconds_and_no_paper() {
     // `measure office` checks the 3 s limit on an idle machine. Waiting for TCP or ping timeouts would exceed
     // even this bound.
     assert!(waited < Duration::from_secs(6), "{waited:?}");
-    machine.until("one thing to send", |status| status.state == "alone" && status.things == 1).await;
+    server.until("one thing to send", |status| status.state == "alone" && status.things == 1).await;
     let began = Instant::now();
     windows[0].officer.step(&case, Step::Accept(proto::AcceptStep {})).await.unwrap();
-    ledger.keep(&office::receipt(&windows[0].officer, &case, began.elapsed()).await.unwrap());
+    ledger.record(&office::receipt(&windows[0].officer, &case, began.elapsed()).await.unwrap());
 
     // Flap in two ten-second rounds, then with outages close to the office's timeout and uptimes too short to
     // finish a sync.
     let mut receptions = Receptions::start(&ledger, windows, Duration::from_millis(200));
     let rounds = [(5_000, 5_000), (5_000, 5_000), (1_500, 1_900), (300, 2_200), (60, 500)];
     for (round, (up_ms, down_ms)) in rounds.into_iter().enumerate() {
-        machine.line.mend();
+        server.link.restore();
         sleep(Duration::from_millis(up_ms)).await;
-        [office::Line::silence, office::Line::cut, office::Line::unplug][round % 3](&machine.line);
+        [office::WanLink::silence, office::WanLink::cut, office::WanLink::unplug][round % 3](&server.link);
         sleep(Duration::from_millis(down_ms)).await;
         receptions.more(1).await;
     }
-    machine.line.mend();
-    machine.settled().await;
+    server.link.restore();
+    server.settled().await;
     receptions.more(3).await;
     eprintln!("the longest of {} receptions: {:?}", ledger.receipts(), receptions.finish().await);
-    machine.settled().await;
+    server.settled().await;
     ledger.assert_on(&cluster).await;
     cluster.assert_alike().await;
 }
@@ -73,24 +73,24 @@ async fn a_line_that_falls_silent_and_then_flaps_costs_seconds_and_no_paper() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_leader_is_lost_in_the_middle_of_the_telling() {
     let mut cluster = Cluster::start(3).await;
-    let (machine, _, windows) = centre(&cluster, None).await;
+    let (server, _, windows) = centre(&cluster, None).await;
     let ledger = Ledger::default();
-    machine.line.silence();
+    server.link.silence();
     ledger.receive_all(&windows, BACKLOG).await;
     ledger.apply_by_portal(&cluster, OFFICE).await;
-    let (before, backlog) = (machine.told(&cluster).await, machine.status().await.unwrap().untold);
+    let (before, backlog) = (server.synced(&cluster).await, server.status().await.unwrap().untold);
 
     let mut receptions = Receptions::start(&ledger, windows, Duration::from_secs(2));
     let leader = cluster.leader().await;
-    machine.line.narrow(256, Duration::from_millis(20));
-    machine.line.mend();
-    let told = machine.tells_beyond(&cluster, before).await - before;
+    server.link.narrow(256, Duration::from_millis(20));
+    server.link.restore();
+    let told = server.wait_synced(&cluster, before).await - before;
     cluster.kill(leader);
     assert!(told < backlog, "all {backlog} entries were told before the leader was lost");
-    machine.settled().await;
+    server.settled().await;
     receptions.more(1).await;
     receptions.finish().await;
-    machine.settled().await;
+    server.settled().await;
     cluster.start_node(leader);
     cluster.wait_ready().await;
     ledger.assert_on(&cluster).await;
@@ -127,13 +127,13 @@ async fn a_node_and_then_the_whole_cluster_come_back_from_a_backup_that_knows_no
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    queue::levelled(&cluster).await;
-    let (machine, _, windows) = centre(&cluster, None).await;
+    queue::wait_level(&cluster).await;
+    let (server, _, windows) = centre(&cluster, None).await;
     let ledger = Ledger::default();
     ledger.receive_all(&windows, 1).await;
-    machine.settled().await;
-    machine.line.cut();
-    machine.wait("alone").await;
+    server.settled().await;
+    server.link.cut();
+    server.wait("alone").await;
     eventually("a backup", WITHIN, async || oknoctl(&cluster, &["backup", "now"]).await.result()).await;
     ledger.receive_all(&windows, 3).await;
 
@@ -142,32 +142,32 @@ async fn a_node_and_then_the_whole_cluster_come_back_from_a_backup_that_knows_no
     restore(&mut cluster, &target, &[1]).await;
     eventually("the restored node", WITHIN, async || cluster.status(1).await).await;
     [2, 3].into_iter().for_each(|node| cluster.pause(node));
-    machine.line.mend();
-    let believed = machine.within(Duration::from_secs(3), "a node is heard", |status| status.line_up).await;
+    server.link.restore();
+    let believed = server.within(Duration::from_secs(3), "a node is heard", |status| status.line_up).await;
     assert!(believed.is_err(), "the office takes the restored node for the cluster");
     [2, 3].into_iter().for_each(|node| cluster.resume(node));
-    machine.settled().await;
+    server.settled().await;
     ledger.assert_on(&cluster).await;
 
     // Numbers issued now are on visitors' receipts but in no backup.
     let lost = office::apply_by_portal(&cluster, OFFICE, ledger.visitor()).await.unwrap();
-    machine.line.cut();
-    machine.wait("alone").await;
-    let alone = ledger.receive_all(&windows, 1).await;
+    server.link.cut();
+    server.wait("alone").await;
+    let offline = ledger.receive_all(&windows, 1).await;
     restore(&mut cluster, &target, &[1, 2, 3]).await;
     cluster.wait_ready().await;
-    assert_eq!(machine.told(&cluster).await, 0, "the backup is of before the telling");
+    assert_eq!(server.synced(&cluster).await, 0, "the backup is of before the telling");
     let by_portal = ledger.apply_by_portal(&cluster, OFFICE).await;
-    machine.line.mend();
-    machine.tells_beyond(&cluster, 0).await;
-    machine.settled().await;
+    server.link.restore();
+    server.wait_synced(&cluster, 0).await;
+    server.settled().await;
     let linked = ledger.receive_all(&windows, 1).await;
-    machine.line.cut();
+    server.link.cut();
     let alone_again = ledger.receive_all(&windows, 1).await;
-    machine.line.mend();
-    machine.settled().await;
+    server.link.restore();
+    server.settled().await;
     ledger.assert_on(&cluster).await;
-    let later = [alone, vec![by_portal], linked, alone_again].concat();
+    let later = [offline, vec![by_portal], linked, alone_again].concat();
     assert!(later.iter().all(|receipt| receipt.number != lost.number), "{} was given again", lost.number);
     cluster.assert_alike().await;
 }
@@ -176,7 +176,7 @@ async fn a_node_and_then_the_whole_cluster_come_back_from_a_backup_that_knows_no
 async fn after_nine_days_a_request_that_crossed_the_breaking_line_is_there_once_and_deadlines_are_of_their_day()
  {
     let (cluster, time) = office::cluster(1).await;
-    let (machine, hall, windows) = centre(&cluster, Some(&time)).await;
+    let (server, hall, windows) = centre(&cluster, Some(&time)).await;
     let (ledger, officer, auditor) =
         (Ledger::default(), &windows[0].officer, cluster.desk("auditor", "revizor"));
     let open = async || officer.call(desk::open(OFFICE, ledger.visitor())).await.unwrap().case_id;
@@ -188,11 +188,11 @@ async fn after_nine_days_a_request_that_crossed_the_breaking_line_is_there_once_
     let (added_to, accepted) = (open().await, open().await);
 
     // The cluster applies both commands but its responses are lost, so the office applies them again offline.
-    machine.settled().await;
-    machine.line.deafen();
+    server.settled().await;
+    server.link.deafen();
     let (document, receipt) = tokio::join!(officer.add(&added_to, "через обрыв"), accept(&accepted));
     assert_eq!(document.unwrap(), 1);
-    ledger.keep(&receipt);
+    ledger.record(&receipt);
     eventually("both requests in the cluster", WITHIN, async || {
         let (one, other) = (auditor.case(&added_to).await.unwrap(), auditor.case(&accepted).await.unwrap());
         if one.documents.len() == 1 && other.state() == proto::CaseState::Accepted {
@@ -202,10 +202,10 @@ async fn after_nine_days_a_request_that_crossed_the_breaking_line_is_there_once_
         }
     })
     .await;
-    machine.line.cut();
+    server.link.cut();
     let receipt = accept(&added_to).await;
     assert_eq!(receipt.documents, ["через обрыв"]);
-    ledger.keep(&receipt);
+    ledger.record(&receipt);
 
     let mut deadlines = BTreeSet::new();
     for _ in 0..3 {
@@ -213,16 +213,16 @@ async fn after_nine_days_a_request_that_crossed_the_breaking_line_is_there_once_
         // For comparison, get the deadline that the cluster computes on the same day for an office in the
         // same town.
         let control = async || office::apply(&cluster.officer(), "tikhaya", ledger.visitor()).await.unwrap();
-        let (before, windows) = (control().await, hall.windows(&machine.server()).await);
+        let (before, windows) = (control().await, hall.windows(&server.server()).await);
         let (receipt, after) = (ledger.receive(&windows[0]).await.unwrap(), control().await);
         // Midnight may lie between the two.
         assert!([before, after].iter().any(|one| one.case.deadline == receipt.case.deadline), "{receipt:?}");
         deadlines.insert(receipt.case.deadline.unwrap().date);
     }
-    let status = machine.status().await.unwrap();
+    let status = server.status().await.unwrap();
     assert_eq!(status.state, "alone");
-    machine.line.mend();
-    machine.settled().await;
+    server.link.restore();
+    server.settled().await;
     eprintln!("deadlines of nine days: {deadlines:?}");
     ledger.assert_on(&cluster).await;
 }

@@ -5,7 +5,7 @@ use okno_e2e::{
     cluster::{Cluster, shipped_catalogue},
     desk::{self, Desk},
     eventually,
-    office::{self, Machine, Setup, WITHIN},
+    office::{self, OfficeServer, Setup, WITHIN},
     people::{self, QUIET_OFFICE as OFFICE},
     queue,
 };
@@ -58,13 +58,13 @@ async fn is_offered(desk: &Desk) -> bool {
 }
 
 /// Submits the form on the page of a locked office server.
-async fn type_code(machine: &Machine, code: &str) -> http::Response<String> {
+async fn type_code(server: &OfficeServer, code: &str) -> http::Response<String> {
     let request = http::Request::post("/unlock").header("content-type", "application/x-www-form-urlencoded");
-    okno_e2e::http::send(machine.web, request, &format!("code={code}"), WITHIN).await.unwrap()
+    okno_e2e::http::send(server.web, request, &format!("code={code}"), WITHIN).await.unwrap()
 }
 
 /// Extracts the fields of a case that a visitor's receipt and the legal deadlines depend on.
-fn on_paper(case: &proto::Case) -> impl PartialEq + std::fmt::Debug {
+fn receipt_fields(case: &proto::Case) -> impl PartialEq + std::fmt::Debug {
     let mut case = case.clone();
     // Both sides applied this command, at different times; the cluster's time wins.
     for document in case.documents.iter_mut().filter(|document| document.reference == IN_DOUBT) {
@@ -77,7 +77,7 @@ fn on_paper(case: &proto::Case) -> impl PartialEq + std::fmt::Debug {
 async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it_once() {
     let (cluster, time) = office::cluster(3).await;
     let day = tomorrow();
-    queue::settle(&cluster, |settings| {
+    queue::configure(&cluster, |settings| {
         let open = proto::OpenDay { day: day.clone(), opens_minute: 0, closes_minute: 1_440 };
         settings.special_days = Some(proto::SpecialDays { days: vec![open] });
     })
@@ -86,8 +86,9 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     let ready = ready_for_issue(&at_centre).await;
     let head = office::account_with_factor(&cluster, people::HEAD).await;
     let (clerk, kiosk) = (office::officer(&cluster).await, office::kiosk(&cluster).await);
-    let mut machine = Machine::start(&cluster, Setup { time: Some(time.clone()), ..Setup::default() }).await;
-    let (officer, kiosk) = (machine.sign_in(&clerk).await.unwrap(), machine.sign_in(&kiosk).await.unwrap());
+    let mut server =
+        OfficeServer::start(&cluster, Setup { time: Some(time.clone()), ..Setup::default() }).await;
+    let (officer, kiosk) = (server.sign_in(&clerk).await.unwrap(), server.sign_in(&kiosk).await.unwrap());
 
     // It begins through the cluster.
     kiosk.take_ticket(OFFICE, people::SERVICE).await.unwrap();
@@ -100,11 +101,11 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     };
     let case = officer.call(open.clone()).await.unwrap().case_id;
     assert_eq!(officer.add(&case, "паспорт").await.unwrap(), 1);
-    machine.settled().await;
+    server.settled().await;
     eventually("the cluster has the case", WITHIN, async || at_centre.case(&case).await).await;
 
     // The worst moment: the cluster gets the next command, and its answer never comes.
-    machine.line.deafen();
+    server.link.deafen();
     let broken = Instant::now();
     let add = proto::AddDocumentRequest {
         meta: desk::meta(desk::request_id(), 1),
@@ -112,8 +113,8 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     };
     assert_eq!(officer.call(add.clone()).await.unwrap().document_number, 2);
     println!("from the broken line to the next accepted command: {:?}", broken.elapsed());
-    machine.line.cut();
-    assert!(machine.wait("alone").await.alone_since_ms.is_some());
+    server.link.cut();
+    assert!(server.wait("alone").await.alone_since_ms.is_some());
     assert_eq!(
         officer.call(open.clone()).await.unwrap().case_id,
         case,
@@ -137,8 +138,8 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
 
     // The head signs in, with the second factor and not without, and receives a visitor from the kiosk on.
     let without = office::Account { factor: None, ..head.clone() };
-    assert_eq!(machine.sign_in(&without).await.err().unwrap().class(), Class::Refused);
-    let head = machine.sign_in(&head).await.unwrap();
+    assert_eq!(server.sign_in(&without).await.err().unwrap().class(), Class::Refused);
+    let head = server.sign_in(&head).await.unwrap();
     let second = office::receive(&kiosk, &head, OFFICE, "2", 3).await.unwrap();
     assert_ne!(second.number, first.number);
     assert_ne!(second.ticket.as_ref().unwrap().number, ticket.number);
@@ -159,20 +160,20 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     let bookings = [book(&officer, slot, "у окна").await, book(&portal, slot, "портал").await];
     end_the_service(&cluster).await;
     assert!(is_offered(&officer).await);
-    assert!(machine.status().await.unwrap().things > 0);
+    assert!(server.status().await.unwrap().things > 0);
     assert_eq!(at_centre.case(&second.case_id).await.unwrap_err().class(), Class::Refused);
 
     // Less than a session's idle time.
     time.forward(Duration::from_secs(20 * 60));
-    machine.line.mend();
-    machine.settled().await;
+    server.link.restore();
+    server.settled().await;
     for paper in [&first, &second.case, &issued] {
         eventually("the case as the office gave it", WITHIN, async || {
-            let kept = at_centre.case(&paper.case_id).await.map_err(|error| error.to_string())?;
-            if on_paper(&kept) == on_paper(paper) {
+            let stored = at_centre.case(&paper.case_id).await.map_err(|error| error.to_string())?;
+            if receipt_fields(&stored) == receipt_fields(paper) {
                 Ok(())
             } else {
-                Err(format!("{kept:?}\nis not\n{paper:?}"))
+                Err(format!("{stored:?}\nis not\n{paper:?}"))
             }
         })
         .await;
@@ -182,9 +183,12 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     let states: Vec<_> = tickets.iter().map(proto::Ticket::state).collect();
     assert_eq!(states, [proto::TicketState::Finished; 2], "{tickets:?}");
     let listed = proto::ListBookingsRequest { office: OFFICE.into(), day, ..Default::default() };
-    let kept = at_centre.call(listed).await.unwrap().bookings;
-    assert_eq!(kept.len(), 2, "{kept:?}");
-    assert!(bookings.iter().all(|own| kept.iter().any(|kept| kept.booking == own.booking)), "{kept:?}");
+    let stored = at_centre.call(listed).await.unwrap().bookings;
+    assert_eq!(stored.len(), 2, "{stored:?}");
+    assert!(
+        bookings.iter().all(|own| stored.iter().any(|stored| stored.booking == own.booking)),
+        "{stored:?}"
+    );
 
     // Both conflicts become tasks for staff, and the session that began offline stays valid.
     let tasks = eventually("tasks", WITHIN, async || {
@@ -203,20 +207,20 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
     assert!(tasks.iter().all(|task| !task.in_office.is_empty() && !task.in_cluster.is_empty()), "{tasks:?}");
 
     // Retries of commands made offline get the same responses from the cluster.
-    machine.settled().await;
+    server.settled().await;
     let again = officer.call(accept).await.unwrap();
     assert_eq!((again.step_number, again.deadline), (accepted.step_number, accepted.deadline));
     assert_eq!(officer.call(add).await.unwrap().document_number, 2);
     assert_eq!(officer.call(open).await.unwrap().case_id, case);
-    assert_eq!(on_paper(&at_centre.case(&case).await.unwrap()), on_paper(&first));
+    assert_eq!(receipt_fields(&at_centre.case(&case).await.unwrap()), receipt_fields(&first));
     assert!(!is_offered(&officer).await, "the copy has followed");
 
-    let log = machine.log();
+    let log = server.log();
     assert!(
-        !log.contains(&machine.recovery) && !log.contains("Посетителев") && !log.contains(&people::snils(2)),
+        !log.contains(&server.recovery) && !log.contains("Посетителев") && !log.contains(&people::snils(2)),
         "{log}"
     );
-    assert!(machine.terminate().await.success());
+    assert!(server.terminate().await.success());
     cluster.assert_alike().await;
 }
 
@@ -224,9 +228,9 @@ async fn a_reception_goes_on_when_the_line_breaks_and_the_cluster_gets_all_of_it
 async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost() {
     let (mut cluster, _time) = office::cluster(3).await;
     let clerk = office::officer(&cluster).await;
-    let mut machine = Machine::prepare(&cluster, Setup::default()).await;
-    let said = async |machine: &Machine, arguments: &[&str], code: i32| {
-        let output = machine.command(arguments).await;
+    let mut server = OfficeServer::prepare(&cluster, Setup::default()).await;
+    let said = async |server: &OfficeServer, arguments: &[&str], code: i32| {
+        let output = server.command(arguments).await;
         let said = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
         assert_eq!(output.status.code(), Some(code), "{said}");
         said
@@ -240,21 +244,21 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
         (&["status"], 1, "does it run?"),
         (&["join", "--code", "AAAAA-BBBBB-CCCCC-DDDDD"], 1, "the invitation was not taken"),
     ] {
-        let said = said(&machine, arguments, code).await;
+        let said = said(&server, arguments, code).await;
         assert!(said.contains(words), "{arguments:?}: {said}");
     }
-    let lost = machine.join(&office::invite(&cluster, OFFICE, 0).await.0.to_lowercase()).await.unwrap();
-    machine.recovery = said(&machine, &["new-recovery-code"], 0).await.lines().last().unwrap().to_owned();
-    machine.run();
-    machine.settled().await;
-    assert!(said(&machine, &["status"], 0).await.contains("\"state\": \"linked\""));
+    let lost = server.join(&office::invite(&cluster, OFFICE, 0).await.0.to_lowercase()).await.unwrap();
+    server.recovery = said(&server, &["new-recovery-code"], 0).await.lines().last().unwrap().to_owned();
+    server.run();
+    server.settled().await;
+    assert!(said(&server, &["status"], 0).await.contains("\"state\": \"linked\""));
     let pair = cluster.identity("operator", people::OFFICER);
     let stranger =
-        Desk::at(&cluster.file.cluster, desk::tls(&cluster.file, pair), vec![machine.clients.to_string()]);
+        Desk::at(&cluster.file.cluster, desk::tls(&cluster.file, pair), vec![server.clients.to_string()]);
     assert_eq!(stranger.open(1).await.unwrap_err().reason(), "CERTIFICATE_WRONG_KIND");
 
     // The leader falls silent in the middle of work: no call fails, and none is done twice.
-    let officer = machine.sign_in(&clerk).await.unwrap();
+    let officer = server.sign_in(&clerk).await.unwrap();
     let case = officer.open(1).await.unwrap();
     assert!(is_offered(&officer).await);
     let leader = cluster.leader().await;
@@ -263,13 +267,13 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
     for number in 1..=5 {
         assert_eq!(officer.add(&case, &format!("бумага {number}")).await.unwrap(), number);
     }
-    let went_alone = machine.log().contains("it works alone");
+    let went_offline = server.log().contains("it works alone");
     println!(
-        "five commands over a silent leader: {:?}; the office went alone: {went_alone}",
+        "five commands over a silent leader: {:?}; the office went alone: {went_offline}",
         began.elapsed()
     );
     cluster.kill(leader);
-    machine.settled().await;
+    server.settled().await;
     eventually("the cluster has every document once", WITHIN, async || {
         match cluster.officer().case(&case).await {
             Ok(case) if case.documents.len() == 5 => Ok(()),
@@ -279,7 +283,7 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
     .await;
     eventually("the catalogue is read from the copy", WITHIN, async || {
         is_offered(&officer).await;
-        machine
+        server
             .metrics()
             .await
             .contains("okno_office_calls_total{way=\"copy\"}")
@@ -289,7 +293,7 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
     .await;
 
     // Upload and download a file over a slow link while commands run alongside.
-    machine.line.narrow(256, Duration::from_millis(20));
+    server.link.narrow(256, Duration::from_millis(20));
     let bytes: Vec<u8> =
         (0..128 * 1024_u32).map(|place| place.wrapping_mul(2_654_435_761).to_be_bytes()[0]).collect();
     let there_and_back = async {
@@ -304,26 +308,26 @@ async fn a_machine_says_what_is_wrong_with_it_and_works_on_when_a_node_is_lost()
             slowest = slowest.max(began.elapsed());
         }
     };
-    let spells = machine.log().matches("it works alone").count();
+    let spells = server.log().matches("it works alone").count();
     assert!(tokio::join!(there_and_back, beside).0 == bytes);
-    let spells = machine.log().matches("it works alone").count() - spells;
+    let spells = server.log().matches("it works alone").count() - spells;
     println!("the slowest command beside a file: {slowest:?}; spells alone: {spells}");
 
     // After a power cut while offline, every page explains that the server is locked and reloads itself.
-    machine.line.cut();
-    machine.kill();
-    machine.run();
-    machine.wait("locked").await;
-    let page = okno_e2e::http::get_response(machine.web, "/board").await.unwrap();
+    server.link.cut();
+    server.kill();
+    server.run();
+    server.wait("locked").await;
+    let page = okno_e2e::http::get_response(server.web, "/board").await.unwrap();
     assert!(page.headers()["refresh"].as_bytes().starts_with(b"3"), "{page:?}");
     assert!(page.body().contains("Офисный сервер заперт"), "{page:?}");
-    assert!(machine.unlock(&lost).await.unwrap_err().contains("was replaced"));
-    assert!(type_code(&machine, "AAAAA").await.body().contains("В коде опечатка"));
-    let opened = type_code(&machine, &machine.recovery).await;
+    assert!(server.unlock(&lost).await.unwrap_err().contains("was replaced"));
+    assert!(type_code(&server, "AAAAA").await.body().contains("В коде опечатка"));
+    let opened = type_code(&server, &server.recovery).await;
     assert_eq!(opened.status(), 303, "{opened:?}");
-    machine.wait("alone").await;
+    server.wait("alone").await;
     eventually("the pages are back", WITHIN, async || {
-        match okno_e2e::http::get_response(machine.web, "/nodes").await {
+        match okno_e2e::http::get_response(server.web, "/nodes").await {
             Ok(page) if page.status() == 200 => Ok(()),
             other => Err(format!("{other:?}")),
         }

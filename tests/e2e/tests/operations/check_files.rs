@@ -77,7 +77,7 @@ fn what_the_command_makes_is_accepted_and_never_written_over() {
 
     let kiosk = || fs::read_to_string(region.path("callers/kiosk-k1/cert.pem")).expect("read");
     let first = kiosk();
-    for (arguments, told) in [
+    for (arguments, stderr) in [
         (&["init", "--cluster", "region-42"][..], "nothing is written over"),
         (&["caller", "kiosk/k1"], "renew kiosk/k1"),
         (&["node", "1", "node1.example"], "renew peer/1"),
@@ -87,7 +87,7 @@ fn what_the_command_makes_is_accepted_and_never_written_over() {
         (&["revoke", "kiosk/k9"], "no such certificate"),
     ] {
         let error = region.certificates(arguments).expect_err("refused");
-        assert!(error.contains(told), "{arguments:?}: {error}");
+        assert!(error.contains(stderr), "{arguments:?}: {error}");
     }
     assert_eq!(kiosk(), first);
     region.certificates(&["renew", "kiosk/k1"]).expect("renewed");
@@ -142,30 +142,30 @@ fn each_fault_is_told_with_setting_file_and_remedy() {
         (good.replace("/server.pem", "/server.key"), vec!["are two files swapped?".into()]),
     ];
     for (settings, words) in faults {
-        let (code, told) = region.check(&settings);
-        assert_eq!(code, Some(1), "{told}");
+        let (code, stderr) = region.check(&settings);
+        assert_eq!(code, Some(1), "{stderr}");
         for word in words {
-            assert!(told.contains(&word), "{word}: {told}");
+            assert!(stderr.contains(&word), "{word}: {stderr}");
         }
     }
     // Both the client and the peer TLS files are checked, even if the first fail.
-    let (_, told) = region.check(&good.replace("server.pem", "a.pem").replace("peer.pem", "b.pem"));
-    assert!(told.contains("a.pem: cannot be read") && told.contains("b.pem: cannot be read"), "{told}");
+    let (_, stderr) = region.check(&good.replace("server.pem", "a.pem").replace("peer.pem", "b.pem"));
+    assert!(stderr.contains("a.pem: cannot be read") && stderr.contains("b.pem: cannot be read"), "{stderr}");
 
     // A problem that blocks nobody is only a warning.
     fs::set_permissions(node.join("server.key"), fs::Permissions::from_mode(0o644)).expect("changed");
-    let (code, told) = region.check(&good);
+    let (code, stderr) = region.check(&good);
     assert_eq!(code, Some(0));
-    assert!(told.contains("clients.tls.key") && told.contains("chmod"), "{told}");
+    assert!(stderr.contains("clients.tls.key") && stderr.contains("chmod"), "{stderr}");
 }
 
 #[test]
 fn settings_say_what_is_misspelt_and_take_defaults_for_the_rest() {
     let region = Region::new();
     assert_eq!(region.check(&region.settings("[disk.warn]\npercent = 30")), (Some(0), String::new()));
-    let (code, told) = region.check(&region.settings("[log]\nfilter = \"infos\""));
+    let (code, stderr) = region.check(&region.settings("[log]\nfilter = \"infos\""));
     assert_eq!(code, Some(1));
-    assert!(told.contains("log.filter") && told.contains("neither a level"), "{told}");
+    assert!(stderr.contains("log.filter") && stderr.contains("neither a level"), "{stderr}");
 }
 
 /// Files written by other programs are accepted too.

@@ -1,13 +1,13 @@
 //! Tests `okno dev` as a developer runs it: the demo completes, its checks pass and no process is left
 //! behind.
 
-use okno_e2e::cluster::{alone, bare, binary, okno};
+use okno_e2e::cluster::{bare, binary, exclusive_lock, okno};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 #[test]
 fn the_story_ends_well_and_leaves_nothing_behind() {
-    let _alone = alone();
+    let _alone = exclusive_lock();
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().join("cluster");
     let output = okno(&["dev", "--once", "--seed", "7", "--dir", dir.to_str().unwrap()]);
@@ -52,7 +52,7 @@ fn the_story_ends_well_and_leaves_nothing_behind() {
 
 #[test]
 fn a_cluster_that_stays_up_is_spoken_to_ends_with_ctrl_c_and_starts_again() {
-    let _alone = alone();
+    let _alone = exclusive_lock();
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().join("cluster");
     let log = directory.path().join("out.txt");
@@ -63,8 +63,8 @@ fn a_cluster_that_stays_up_is_spoken_to_ends_with_ctrl_c_and_starts_again() {
         .stderr(Stdio::inherit())
         .spawn()
         .unwrap();
-    let told = || std::fs::read_to_string(&log).unwrap_or_default();
-    wait_for(Duration::from_secs(120), || told().contains("Кластер работает").then_some(()));
+    let log_text = || std::fs::read_to_string(&log).unwrap_or_default();
+    wait_for(Duration::from_secs(120), || log_text().contains("Кластер работает").then_some(()));
     let context = dir.join("oknoctl.toml");
     let oknoctl = |arguments: &[&str]| {
         let output = bare(&binary().with_file_name("oknoctl"))
@@ -83,8 +83,8 @@ fn a_cluster_that_stays_up_is_spoken_to_ends_with_ctrl_c_and_starts_again() {
     oknoctl(&["catalogue", "show"]);
     let listed = oknoctl(&["case", "list", "--office", "tikhaya"]);
     let case = listed["cases"][0]["case_id"].as_str().expect("the story's case").to_owned();
-    let shown = oknoctl(&["case", "show", &case]);
-    assert!(shown.to_string().contains("ARCHIVED"), "{shown}");
+    let view = oknoctl(&["case", "show", &case]);
+    assert!(view.to_string().contains("ARCHIVED"), "{view}");
     oknoctl(&["queue", "ticket", "--office", "tikhaya", "--purpose", "apply"]);
     oknoctl(&["transfer-leader"]);
     // The demo's workstation has exited, so its window is marked unattended.
@@ -96,7 +96,7 @@ fn a_cluster_that_stays_up_is_spoken_to_ends_with_ctrl_c_and_starts_again() {
 
     okno_e2e::cluster::signal_process(&dev, libc::SIGINT);
     let status = wait_for(Duration::from_secs(60), || dev.try_wait().unwrap());
-    assert!(status.success(), "{status}: {}", told());
+    assert!(status.success(), "{status}: {}", log_text());
     let file: serde_json::Value =
         serde_json::from_slice(&std::fs::read(dir.join("dev.json")).unwrap()).unwrap();
     assert_eq!(file["pid"], serde_json::Value::Null);
@@ -109,7 +109,7 @@ fn a_cluster_that_stays_up_is_spoken_to_ends_with_ctrl_c_and_starts_again() {
 
 #[test]
 fn a_killed_dev_takes_its_nodes_with_it() {
-    let _alone = alone();
+    let _alone = exclusive_lock();
     let directory = tempfile::tempdir().unwrap();
     let dir = directory.path().join("cluster");
     let mut dev = bare(&binary())
@@ -129,21 +129,21 @@ fn a_killed_dev_takes_its_nodes_with_it() {
     dev.kill().unwrap();
     dev.wait().unwrap();
     for pid in pids {
-        wait_for(Duration::from_secs(10), || (!runs(pid)).then_some(()));
+        wait_for(Duration::from_secs(10), || (!is_running(pid)).then_some(()));
     }
 }
 
 /// Returns true if an Okno process with this id is running. A zombie does not count.
-fn runs(pid: u64) -> bool {
+fn is_running(pid: u64) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     let state = stat.rsplit(") ").next().and_then(|rest| rest.chars().next());
     stat.contains("(okno") && state.is_some_and(|state| state != 'Z')
 }
 
-fn wait_for<T>(within: Duration, mut ask: impl FnMut() -> Option<T>) -> T {
+fn wait_for<T>(within: Duration, mut poll: impl FnMut() -> Option<T>) -> T {
     let until = Instant::now() + within;
     loop {
-        if let Some(answer) = ask() {
+        if let Some(answer) = poll() {
             return answer;
         }
         assert!(Instant::now() < until, "not within {within:?}");

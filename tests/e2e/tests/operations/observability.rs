@@ -75,7 +75,7 @@ async fn a_node_shows_exactly_what_is_described() {
             Some((name, rest.split(' ').next()?))
         })
         .collect();
-    let mut shown: BTreeSet<String> = BTreeSet::new();
+    let mut exported: BTreeSet<String> = BTreeSet::new();
     let mut wrong: BTreeSet<String> = BTreeSet::new();
     for node in cluster.ids() {
         let text = http::get(cluster.entry(node).health, "/metrics").await.expect("figures");
@@ -106,7 +106,7 @@ async fn a_node_shows_exactly_what_is_described() {
                 }
             }
         }
-        shown.extend(found.families.into_keys());
+        exported.extend(found.families.into_keys());
     }
     assert!(wrong.is_empty(), "docs/operator/metrics.md says otherwise of {wrong:#?}");
     // Every node exports these families, whatever its settings.
@@ -114,7 +114,7 @@ async fn a_node_shows_exactly_what_is_described() {
         ["okno_cluster_", "okno_runtime_", "okno_storage_rocksdb_", "okno_queue_", "okno_call", "process_"]
     {
         for name in published.keys().filter(|name| name.starts_with(area)) {
-            assert!(shown.contains(*name), "{name} is described and no node shows it");
+            assert!(exported.contains(*name), "{name} is described and no node shows it");
         }
     }
 }

@@ -20,11 +20,11 @@ use tonic::{Request, Response, Status};
 
 const SOON: Duration = Duration::from_secs(30);
 /// How long the hanging collector stalls; far longer than a node's export timeout.
-const PATIENCE_OF_NOBODY: Duration = Duration::from_secs(600);
+const HANG: Duration = Duration::from_secs(600);
 
 /// A span as the collector got it.
 #[derive(Debug, Clone)]
-struct Seen {
+struct SeenSpan {
     node: String,
     name: String,
     trace: Vec<u8>,
@@ -36,7 +36,7 @@ struct Seen {
 /// A fake collector that stores the spans it receives and, if `hangs` is set, never responds.
 #[derive(Clone, Default)]
 struct Collector {
-    seen: Arc<Mutex<Vec<Seen>>>,
+    seen: Arc<Mutex<Vec<SeenSpan>>>,
     hangs: bool,
 }
 
@@ -60,7 +60,7 @@ impl TraceService for Collector {
                 .remove("service.instance.id")
                 .unwrap_or_default();
             let spans = from.scope_spans.into_iter().flat_map(|scope| scope.spans);
-            self.seen.lock().expect("never poisoned").extend(spans.map(|span| Seen {
+            self.seen.lock().expect("never poisoned").extend(spans.map(|span| SeenSpan {
                 node: node.clone(),
                 attributes: texts(&span.attributes),
                 name: span.name,
@@ -70,7 +70,7 @@ impl TraceService for Collector {
             }));
         }
         if self.hangs {
-            tokio::time::sleep(PATIENCE_OF_NOBODY).await;
+            tokio::time::sleep(HANG).await;
         }
         Ok(Response::new(ExportTraceServiceResponse::default()))
     }
@@ -85,7 +85,7 @@ async fn serve(collector: Collector) -> String {
     address
 }
 
-async fn figure(cluster: &Cluster, node: u64, name: &str) -> f64 {
+async fn metric(cluster: &Cluster, node: u64, name: &str) -> f64 {
     let page = http::get(cluster.entry(node).health, "/metrics").await.expect("metrics");
     let line = page.lines().find(|line| line.starts_with(&format!("{name} ")));
     let value = line.and_then(|line| line.split_once(' ')).expect("the figure is there").1;
@@ -125,9 +125,9 @@ async fn one_call_is_one_trace_over_both_nodes_and_a_collector_that_hangs_slows_
     assert_ne!(forwarded.node, follower.to_string(), "it was carried out by the leader");
     assert_eq!(received.attributes["rpc.grpc.status_code"], "0");
     assert_eq!(received.attributes["okno.caller.kind"], "operator");
-    let told = format!("{:?}", well.seen.lock().expect("never poisoned"));
-    assert!(!told.contains(okno_e2e::people::OFFICER), "no ids of people");
-    assert!(figure(&cluster, follower, "okno_traces_spans_sent_total").await > 0.0);
+    let dump = format!("{:?}", well.seen.lock().expect("never poisoned"));
+    assert!(!dump.contains(okno_e2e::people::OFFICER), "no ids of people");
+    assert!(metric(&cluster, follower, "okno_traces_spans_sent_total").await > 0.0);
 
     // The same with a collector that hangs, on every node.
     for node in cluster.ids() {
@@ -150,11 +150,11 @@ async fn one_call_is_one_trace_over_both_nodes_and_a_collector_that_hangs_slows_
     assert!(!hanging.seen.lock().expect("never poisoned").is_empty(), "it was asked");
     let mut failed = 0.0;
     for node in cluster.ids() {
-        failed += figure(&cluster, node, "okno_traces_spans_failed_total").await;
+        failed += metric(&cluster, node, "okno_traces_spans_failed_total").await;
     }
     assert!(failed > 0.0, "what it did not take is counted");
     cluster.assert_running();
-    let asked = Instant::now();
+    let began_stop = Instant::now();
     assert!(cluster.terminate(1).await.success(), "a node stops without its collector");
-    eprintln!("a node stopped in {:?}", asked.elapsed());
+    eprintln!("a node stopped in {:?}", began_stop.elapsed());
 }

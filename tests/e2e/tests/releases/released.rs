@@ -10,11 +10,11 @@ use okno_e2e::{
     channel,
     cluster::{Cluster, binary},
     desk, eventually,
-    files::Paper,
+    files::TestFile,
     people,
     people::QUIET_OFFICE as OFFICE,
     plan::Plan,
-    released::{self, Answered, Callers, Question, Record},
+    released::{self, Callers, Record, RecordedCall, RecordedExchange},
 };
 use proto::{CaseState, TicketState, advance_case_request::Step};
 use std::{
@@ -32,7 +32,7 @@ const RELEASED_LEVEL: u32 = 3;
 /// How long the reply to a mutating call is remembered, in seconds.
 const REMEMBERED_S: u64 = 7 * 24 * 3_600;
 /// Maximum number of differences reported for one release.
-const TOLD_MAX: usize = 20;
+const REPORTED_MAX: usize = 20;
 
 #[tokio::test]
 async fn what_636c2b4_wrote_is_whole_and_worked_on_with() {
@@ -48,12 +48,12 @@ async fn what_636c2b4_wrote_is_whole_and_worked_on_with() {
     the_queue_goes_on(&cluster).await;
     the_channel_goes_on(&cluster, &release.answers).await;
     a_receipt_prints_before_the_level_is_raised(&cluster).await;
-    let paper = Paper::new(1, 100_000);
+    let paper = TestFile::new(1, 100_000);
     let early = paper.upload(&cluster.officer()).await.expect_err("the release could not read its commit");
     assert_eq!(early.reason(), "FEATURE_LEVEL_LOW", "{early}");
     older_cases_get_numbers(&cluster).await;
     paper.upload(&cluster.officer()).await.expect("the level is raised");
-    cluster.assert_papers(&[paper]).await;
+    cluster.assert_files(&[paper]).await;
     assert!(cluster.terminate(1).await.success());
     cluster.assert_verified(1);
     weeks_later(&mut cluster).await;
@@ -85,7 +85,7 @@ async fn what_636c2b4_left_in_its_first_second_is_raised_and_worked_on_with() {
 struct Release {
     folder: PathBuf,
     record: Record,
-    answers: Vec<Answered>,
+    answers: Vec<RecordedExchange>,
 }
 
 impl Release {
@@ -130,7 +130,7 @@ impl Release {
     }
 
     /// Returns true if a recorded mutation is over a week old, so that its replay is refused.
-    fn has_forgotten(&self, question: &Question) -> bool {
+    fn has_forgotten(&self, question: &RecordedCall) -> bool {
         let id = question.request["meta"]["request_id"].as_str();
         let made = id.and_then(|id| id.parse::<uuid::Uuid>().ok()?.get_timestamp());
         made.is_some_and(|made| {
@@ -143,8 +143,8 @@ impl Release {
     async fn assert_answers(&self, cluster: &Cluster, contracts: &str) {
         let callers = Callers::new(cluster, released::contracts(contracts));
         let mut differences = Vec::new();
-        for Answered { question, answers } in &self.answers {
-            let now = callers.ask(question).await;
+        for RecordedExchange { question, answers } in &self.answers {
+            let now = callers.call(question).await;
             let difference = match now {
                 Err(status) if self.has_forgotten(question) => {
                     assert_eq!(status.code(), Code::FailedPrecondition, "{question:?}: {status}");
@@ -155,9 +155,9 @@ impl Release {
             };
             differences.extend(difference.map(|text| format!("{question:?}{text}")));
         }
-        let told = &differences[..differences.len().min(TOLD_MAX)];
+        let reported = &differences[..differences.len().min(REPORTED_MAX)];
         let (count, all) = (differences.len(), self.answers.len());
-        assert!(differences.is_empty(), "{count} of {all} answers differ:\n{}", told.join("\n"));
+        assert!(differences.is_empty(), "{count} of {all} answers differ:\n{}", reported.join("\n"));
     }
 }
 
@@ -255,9 +255,9 @@ async fn the_queue_goes_on(cluster: &Cluster) {
 
 /// Checks that a connector can finish the delivery that the release dispatched, and then the waiting
 /// messages.
-async fn the_channel_goes_on(cluster: &Cluster, answers: &[Answered]) {
+async fn the_channel_goes_on(cluster: &Cluster, answers: &[RecordedExchange]) {
     let (admin, officer) = (cluster.admin(), cluster.officer());
-    let before = channel::figures(&admin).await.expect("figures");
+    let before = channel::stats(&admin).await.expect("figures");
     assert_eq!((before.live, before.out, before.dead), (3, 1, 1), "{before:?}");
     let handed = answers.iter().rfind(|answered| answered.question.method == "Connectors/PullMessages");
     let handed = &handed.expect("the release handed messages out").answers[0]["deliveries"][0];
@@ -282,7 +282,7 @@ async fn the_channel_goes_on(cluster: &Cluster, answers: &[Answered]) {
         connector.call(channel::acknowledge(&delivery)).await.expect("acknowledged");
         settle(&delivery, "raw").await;
     }
-    let after = channel::figures(&admin).await.expect("figures");
+    let after = channel::stats(&admin).await.expect("figures");
     assert_eq!((after.live, after.dead, after.ended_total), (0, 0, before.ended_total + 4));
     let case = text("case");
     let case = case.strip_prefix("case/").unwrap_or(&case);

@@ -9,7 +9,7 @@ use okno_client::v1 as proto;
 use okno_e2e::{
     cluster::{Cluster, binary},
     eventually,
-    files::Paper,
+    files::TestFile,
     load::Load,
     plan::Launch,
 };
@@ -19,9 +19,9 @@ use std::{
 };
 
 const WRITERS: usize = 4;
-const PATIENCE: Duration = Duration::from_secs(60);
+const WITHIN: Duration = Duration::from_secs(60);
 
-fn put(cluster: &mut Cluster, node: u64, program: &Path, next: bool) {
+fn start_with(cluster: &mut Cluster, node: u64, program: &Path, next: bool) {
     let launch = if next { Launch::default().env("OKNO_NEXT_RELEASE", "1") } else { Launch::default() };
     cluster.set_binary(program);
     cluster.set_launch(node, launch);
@@ -33,7 +33,7 @@ fn put(cluster: &mut Cluster, node: u64, program: &Path, next: bool) {
 async fn roll(
     cluster: &mut Cluster,
     load: &Load,
-    papers: &mut Vec<Paper>,
+    files: &mut Vec<TestFile>,
     program: &Path,
     next: bool,
 ) -> Duration {
@@ -42,9 +42,9 @@ async fn roll(
         let began = Instant::now();
         let status = cluster.terminate(node).await;
         assert!(status.success(), "SIGTERM is a clean end: node {node} ended with {status}");
-        papers.push(cluster.paper(papers.len() as u64, 100_000).await);
-        put(cluster, node, program, next);
-        longest = longest.max(load.first_write_after(began, PATIENCE).await);
+        files.push(cluster.test_file(files.len() as u64, 100_000).await);
+        start_with(cluster, node, program, next);
+        longest = longest.max(load.first_write_after(began, WITHIN).await);
         cluster.wait_ready().await;
         load.progress(50).await;
     }
@@ -52,8 +52,8 @@ async fn roll(
 }
 
 /// Waits until every member has reported its supported feature level, and returns the levels.
-async fn known(cluster: &Cluster) -> Vec<u32> {
-    eventually("every member has said what it understands", PATIENCE, async || {
+async fn member_levels(cluster: &Cluster) -> Vec<u32> {
+    eventually("every member has said what it understands", WITHIN, async || {
         let status = cluster.status(1).await.map_err(|error| error.to_string())?;
         let levels: Vec<u32> = status.members.iter().map(|member| member.feature_level).collect();
         if levels.iter().all(|level| *level > 0) { Ok(levels) } else { Err(format!("{levels:?}")) }
@@ -71,7 +71,7 @@ async fn a_newer_program_comes_goes_back_and_stays() {
     let mut cluster = Cluster::start(3).await;
     let admin = cluster.admin();
     // A new cluster is at its release's level by itself.
-    let level = eventually("the new cluster has reached its level", PATIENCE, async || {
+    let level = eventually("the new cluster has reached its level", WITHIN, async || {
         let status = admin.status().await.map_err(|error| error.to_string())?;
         let known = status.members.iter().map(|member| member.feature_level).max().unwrap_or_default();
         if known > 0 && status.level == known {
@@ -91,13 +91,13 @@ async fn a_newer_program_comes_goes_back_and_stays() {
 
     let load = Load::start(&cluster, WRITERS);
     load.progress(100).await;
-    let mut papers = Vec::new();
-    let up = roll(&mut cluster, &load, &mut papers, &newer, true).await;
-    let newest = known(&cluster).await[0];
+    let mut files = Vec::new();
+    let up = roll(&mut cluster, &load, &mut files, &newer, true).await;
+    let newest = member_levels(&cluster).await[0];
     assert!(newest > level, "{newest} after {level}");
-    let down = roll(&mut cluster, &load, &mut papers, &older, false).await;
-    assert_eq!(known(&cluster).await, [level; 3]);
-    roll(&mut cluster, &load, &mut papers, &newer, true).await;
+    let down = roll(&mut cluster, &load, &mut files, &older, false).await;
+    assert_eq!(member_levels(&cluster).await, [level; 3]);
+    roll(&mut cluster, &load, &mut files, &newer, true).await;
     println!("longest wait for a write: {up:?} upgrading, {down:?} downgrading");
 
     let dry = admin.call(raise(0, true)).await.expect("a dry run");
@@ -106,7 +106,7 @@ async fn a_newer_program_comes_goes_back_and_stays() {
     assert_eq!((raised.from, raised.to), (level, newest));
     load.progress(100).await;
     for node in cluster.ids() {
-        eventually("the level is raised everywhere", PATIENCE, async || {
+        eventually("the level is raised everywhere", WITHIN, async || {
             let status = cluster.status(node).await.map_err(|error| error.to_string())?;
             if status.level == newest { Ok(()) } else { Err(format!("level {}", status.level)) }
         })
@@ -115,11 +115,11 @@ async fn a_newer_program_comes_goes_back_and_stays() {
 
     // The older program cannot read what is written now, notably the directory. It closes itself and names
     // the level needed, but does not persist the quarantine.
-    okno_e2e::queue::settle(&cluster, |_| {}).await;
+    okno_e2e::queue::configure(&cluster, |_| {}).await;
     let node = cluster.follower().await;
     cluster.terminate(node).await;
-    put(&mut cluster, node, &older, false);
-    let status = eventually("the older program has closed itself", PATIENCE, async || {
+    start_with(&mut cluster, node, &older, false);
+    let status = eventually("the older program has closed itself", WITHIN, async || {
         let status = cluster.status(node).await.map_err(|error| error.to_string())?;
         if status.phase() == proto::NodePhase::Quarantined { Ok(status) } else { Err(format!("{status:?}")) }
     })
@@ -128,7 +128,7 @@ async fn a_newer_program_comes_goes_back_and_stays() {
     assert!(status.reason.contains(&expected), "{status:?}");
     load.progress(50).await;
     cluster.terminate(node).await;
-    put(&mut cluster, node, &newer, true);
+    start_with(&mut cluster, node, &newer, true);
     cluster.wait_ready().await;
     load.progress(50).await;
 
@@ -137,5 +137,5 @@ async fn a_newer_program_comes_goes_back_and_stays() {
     cluster.wait_applied(node, ledger.index_highest).await;
     ledger.assert_on(&cluster, &cluster.ids()).await;
     cluster.assert_alike().await;
-    cluster.assert_papers(&papers).await;
+    cluster.assert_files(&files).await;
 }

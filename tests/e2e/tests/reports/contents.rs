@@ -10,7 +10,7 @@ use okno_e2e::{
     cluster::Cluster,
     desk::Desk,
     eventually,
-    members::{Said, oknoctl},
+    members::{CtlOutput, oknoctl},
     people::{BUSY_OFFICE, QUIET_OFFICE},
     pki::{self, Leaf},
     queue, receipts,
@@ -31,7 +31,7 @@ fn only(mut query: proto::ReportQuery, dimension: &str, key: &str) -> proto::Rep
     query
 }
 
-async fn ask(desk: &Desk, query: proto::ReportQuery) -> Result<proto::GetReportResponse, String> {
+async fn get_report(desk: &Desk, query: proto::ReportQuery) -> Result<proto::GetReportResponse, String> {
     let answer = desk.call(proto::GetReportRequest { read: None, query: Some(query) }).await;
     answer.map_err(|error| error.problem().reason.clone())
 }
@@ -40,7 +40,7 @@ async fn ask(desk: &Desk, query: proto::ReportQuery) -> Result<proto::GetReportR
 type Cells = BTreeMap<String, BTreeMap<String, Option<f64>>>;
 
 async fn cells(desk: &Desk, query: proto::ReportQuery) -> Cells {
-    let report = ask(desk, query).await.expect("a report");
+    let report = get_report(desk, query).await.expect("a report");
     let columns = report.report.unwrap().columns;
     let row = |row: &proto::ReportRow| {
         let keys: Vec<_> = row.keys.iter().map(|key| key.key.as_str()).collect();
@@ -75,12 +75,12 @@ async fn assert_as_the_script_counts(cluster: &Cluster) {
         for report in ["cases", "terms", "load", "waits", "requests", "complaints", "unclaimed", "marks"] {
             for (key, row) in cells(&admin, query(report, group)).await {
                 let theirs = if key == "total" { &counted["total"] } else { &counted["rows"][&key] };
-                for (figure, ours) in row {
+                for (measure, ours) in row {
                     let theirs = theirs
-                        .get(&figure)
-                        .unwrap_or_else(|| panic!("{report} by {group}: no {figure} in {key}"));
+                        .get(&measure)
+                        .unwrap_or_else(|| panic!("{report} by {group}: no {measure} in {key}"));
                     let told = |value: Option<f64>| value.map(|value| format!("{value:.12e}"));
-                    assert_eq!(told(ours), told(theirs.as_f64()), "{report} by {group}: {figure} in {key}");
+                    assert_eq!(told(ours), told(theirs.as_f64()), "{report} by {group}: {measure} in {key}");
                     compared += 1;
                 }
             }
@@ -117,19 +117,19 @@ async fn assert_as_the_queue_counts(desk: &Desk) {
                 ("unserved", tally.unserved),
                 ("wait_over_norm", tally.called - tally.in_norm),
             ];
-            for (figure, count) in counts.into_iter().chain(more) {
-                assert_eq!(waits[&key][figure], Some(count.into()), "{figure} of {group} {key}");
+            for (measure, count) in counts.into_iter().chain(more) {
+                assert_eq!(waits[&key][measure], Some(count.into()), "{measure} of {group} {key}");
             }
             let times = [
                 ("wait_average", tally.wait_average_ms),
                 ("wait_p90", tally.wait_p90_ms),
                 ("service_average", tally.service_average_ms),
             ];
-            for (figure, ms) in times {
+            for (measure, ms) in times {
                 assert_eq!(
-                    waits[&key][figure],
+                    waits[&key][measure],
                     ms.map(|ms| ms as f64 / 60_000.0),
-                    "{figure} of {group} {key}"
+                    "{measure} of {group} {key}"
                 );
             }
             if !["hour", "window"].contains(&group) {
@@ -140,22 +140,22 @@ async fn assert_as_the_queue_counts(desk: &Desk) {
 }
 
 /// Returns the saved report state of another cluster, whose journal has no facts.
-async fn figures_of_another_cluster() -> Vec<u8> {
+async fn foreign_report_state() -> Vec<u8> {
     let mut other = Cluster::start(1).await;
     cells(&other.admin(), query("cases", "")).await;
     assert!(other.terminate(1).await.success());
     fs::read(other.entry(1).data.join("figures/state")).unwrap()
 }
 
-async fn verify(cluster: &Cluster) -> Said {
+async fn verify(cluster: &Cluster) -> CtlOutput {
     oknoctl(cluster, &["report", "verify", "--from", &day(-30), "--to", &day(1)]).await
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nodes() {
-    let foreign = figures_of_another_cluster().await;
+    let foreign = foreign_report_state().await;
     let mut cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     tokio::join!(day::cases(&cluster, 0), day::hall(&cluster));
     // The follower has saved its report state; the leader has not.
     let (leader, follower) = (cluster.leader().await, cluster.follower().await);
@@ -177,8 +177,8 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
 
     let (admin, officer) = (cluster.admin(), cluster.officer());
     let cases = cells(&admin, query("cases", "office")).await;
-    let total =
-        ["accepted", "issued", "refusals", "withdrawn", "consultations"].map(|figure| cases["total"][figure]);
+    let total = ["accepted", "issued", "refusals", "withdrawn", "consultations"]
+        .map(|measure| cases["total"][measure]);
     assert_eq!(total, [60.0, 24.0, 12.0, 12.0, 3.0].map(Some));
     for node in cluster.ids() {
         assert_eq!(
@@ -191,7 +191,7 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
     assert_as_the_queue_counts(&officer).await;
 
     // A late entry counts for its own day and is flagged as a correction.
-    let complaints = ask(&admin, query("complaints", "day")).await.unwrap();
+    let complaints = get_report(&admin, query("complaints", "day")).await.unwrap();
     assert_eq!(
         complaints.corrections.iter().map(|one| (&one.day, one.facts)).collect::<Vec<_>>(),
         [(&before, 1)]
@@ -225,12 +225,12 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
     }
 
     // Ratings are counted but cannot be drilled into.
-    admin.call(receipts::mark_rules()).await.unwrap();
+    admin.call(receipts::rating_rules()).await.unwrap();
     for (mark, fact) in (3..=5).zip(&first.facts) {
-        let request = receipts::mark(&officer.case(&fact.case_id).await.unwrap(), [mark; 5], "");
+        let request = receipts::rating(&officer.case(&fact.case_id).await.unwrap(), [mark; 5], "");
         cluster.desk("kiosk", "hall-tikhaya").call(request).await.unwrap();
     }
-    assert_eq!(ask(&officer, query("marks", "")).await.unwrap_err(), "ACCESS_DENIED");
+    assert_eq!(get_report(&officer, query("marks", "")).await.unwrap_err(), "ACCESS_DENIED");
     let listed = officer.call(proto::ListReportsRequest::default()).await.unwrap().reports;
     assert!(!listed.is_empty() && listed.iter().all(|report| report.code != "marks"));
     assert_eq!(cells(&admin, query("marks", "")).await["queue"]["mark_average"], Some(4.0));
@@ -272,7 +272,7 @@ async fn a_busy_day_is_counted_as_a_script_counts_it_whatever_happens_to_the_nod
     assert!(cluster.log(follower).contains("counting anew foreign=true"));
 }
 
-async fn put(cluster: &Cluster, kind: &str, text: &str) -> Said {
+async fn put(cluster: &Cluster, kind: &str, text: &str) -> CtlOutput {
     let file = cluster.scratch().join("setting").display().to_string();
     fs::write(&file, text).unwrap();
     oknoctl(cluster, &["report", "put", kind, &file]).await
@@ -333,10 +333,10 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
 
     // Invalid input is refused, and the error locates it.
     let ten_years = proto::ReportQuery { from: day(-3_653), ..query("cases", "") };
-    assert_eq!(ask(&admin, ten_years).await.unwrap_err(), "REPORT_TOO_LARGE");
-    assert_eq!(ask(&admin, query("casses", "")).await.unwrap_err(), "REPORT_UNKNOWN");
+    assert_eq!(get_report(&admin, ten_years).await.unwrap_err(), "REPORT_TOO_LARGE");
+    assert_eq!(get_report(&admin, query("casses", "")).await.unwrap_err(), "REPORT_UNKNOWN");
     assert_eq!(
-        ask(&admin, only(query("cases", ""), "office", "nowhere")).await.unwrap_err(),
+        get_report(&admin, only(query("cases", ""), "office", "nowhere")).await.unwrap_err(),
         "FIELD_INVALID"
     );
     let looped = put(cluster, "report", &OWN.replace("of = \"office\"", "of = \"district\"")).await;
@@ -372,20 +372,22 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
     );
     assert_eq!(rows(&officer, "office").await, [QUIET_OFFICE, "total"]);
     assert_eq!(
-        ask(&officer, only(query("cases", ""), "office", BUSY_OFFICE)).await.unwrap_err(),
+        get_report(&officer, only(query("cases", ""), "office", BUSY_OFFICE)).await.unwrap_err(),
         "OFFICE_FOREIGN"
     );
     let change = proto::PutReportSettingRequest { kind: 1, text: OWN.into(), ..Default::default() };
     assert_eq!(officer.call(change).await.unwrap_err().problem().reason, "ACCESS_DENIED");
     let (bank, taxes) = (partner(cluster, "bank"), partner(cluster, "taxes"));
-    assert_eq!(ask(&bank, query("cases", "")).await.unwrap_err(), "ACCESS_DENIED");
+    assert_eq!(get_report(&bank, query("cases", "")).await.unwrap_err(), "ACCESS_DENIED");
     put(cluster, "partner", "code = 'bank'\noffices = ['rechnaya']").await.done();
     put(cluster, "partner", "code = 'taxes'\nauthorities = 'fns'").await.done();
     assert_eq!(rows(&bank, "office").await, [BUSY_OFFICE, "total"]);
     assert_eq!(rows(&taxes, "service").await, ["fns.inn", "total"]);
-    assert_eq!(ask(&bank, query("marks", "")).await.unwrap_err(), "ACCESS_DENIED");
-    ask(&bank, proto::ReportQuery { to: day(-1), ..query("marks", "") }).await.expect("days that are over");
-    assert_eq!(ask(&taxes, query("cases", "officer")).await.unwrap_err(), "ACCESS_DENIED");
+    assert_eq!(get_report(&bank, query("marks", "")).await.unwrap_err(), "ACCESS_DENIED");
+    get_report(&bank, proto::ReportQuery { to: day(-1), ..query("marks", "") })
+        .await
+        .expect("days that are over");
+    assert_eq!(get_report(&taxes, query("cases", "officer")).await.unwrap_err(), "ACCESS_DENIED");
     let open = proto::ListReportFactsRequest {
         query: Some(query("cases", "")),
         column: "accepted".into(),
@@ -425,19 +427,19 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
         put(cluster, "schedule", &schedule.replace("districts", "none")).await.refused(),
         "REPORT_UNKNOWN"
     );
-    let fate = async |cluster: &Cluster, wanted: &str| {
+    let delivery_state = async |cluster: &Cluster, wanted: &str| {
         eventually(wanted, SOON, async || {
-            let fate =
+            let delivery_state =
                 oknoctl(cluster, &["report", "files", "schedule"]).await.result()?["settings"][0]["fate"]
                     .to_string();
-            if fate.contains(wanted) { Ok(()) } else { Err(fate) }
+            if delivery_state.contains(wanted) { Ok(()) } else { Err(delivery_state) }
         })
         .await;
     };
     let yesterday = day(-1);
     put(cluster, "schedule", schedule).await.done();
-    fate(cluster, "a@example.test: sent; gone@example.test: rejected").await;
-    let letter = region.exim.letters(1).await.remove(0);
+    delivery_state(cluster, "a@example.test: sent; gone@example.test: rejected").await;
+    let letter = region.exim.emails(1).await.remove(0);
     assert!(
         letter.read("Subject").replace(' ', "").starts_with("=Районы{{7*7}}за"),
         "{}",
@@ -459,10 +461,10 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
     cluster.wait_ready().await;
     cluster.start_node(leader);
     put(cluster, "schedule", &schedule.replace("'a@", "'z@example.test', 'a@")).await.done();
-    fate(cluster, "z@example.test: sent").await;
+    delivery_state(cluster, "z@example.test: sent").await;
     // After midnight the next period is due as well.
     if yesterday == day(-1) {
-        let mut to: Vec<_> = region.exim.letters(2).await.iter().map(|letter| letter.read("To")).collect();
+        let mut to: Vec<_> = region.exim.emails(2).await.iter().map(|letter| letter.read("To")).collect();
         to.sort();
         assert_eq!(to, ["a@example.test", "z@example.test"]);
     }
@@ -472,5 +474,5 @@ async fn a_region_adds_reports_plans_and_partners_and_gets_its_letters_once() {
     );
     oknoctl(cluster, &["report", "remove", "schedule", "daily"]).await.done();
     oknoctl(cluster, &["report", "remove", "report", "districts"]).await.done();
-    assert_eq!(ask(&admin, query("districts", "")).await.unwrap_err(), "REPORT_UNKNOWN");
+    assert_eq!(get_report(&admin, query("districts", "")).await.unwrap_err(), "REPORT_UNKNOWN");
 }

@@ -4,7 +4,7 @@
 use okno_client::v1::{self as proto, TroubleKind, advance_case_request::Step};
 use okno_e2e::{accounts, cluster::Cluster, desk::Desk, people};
 
-async fn signs(desk: &Desk, office: &str) -> Vec<proto::TroubleSign> {
+async fn warnings(desk: &Desk, office: &str) -> Vec<proto::TroubleSign> {
     let request = proto::ListSignsRequest { read: None, office: office.into(), fresh: true };
     desk.call(request).await.unwrap().signs
 }
@@ -35,13 +35,13 @@ async fn signs_come_and_go_with_their_trouble() {
     }
     let called = officer.call_next(office, "1").await.unwrap();
     let mut drafts = vec![officer.open(0).await.unwrap()];
-    assert_eq!(signs(&head, "").await, []);
+    assert_eq!(warnings(&head, "").await, []);
 
     for visitor in 1..8 {
         kiosk.take_ticket(office, people::SERVICE).await.unwrap();
         drafts.push(officer.open(visitor).await.unwrap());
     }
-    let found = signs(&head, office).await;
+    let found = warnings(&head, office).await;
     let [queue, open] = found.as_slice() else { panic!("{found:?}") };
     assert_eq!((queue.kind(), open.kind()), (TroubleKind::Queue, TroubleKind::Drafts));
     assert!(queue.title.starts_with("The queue will pass the norm of 15 min"), "{queue:?}");
@@ -55,10 +55,10 @@ async fn signs_come_and_go_with_their_trouble() {
     // The regional administrator sees the warnings with their office, and none for the other office. Officers
     // see none.
     assert_eq!(
-        signs(&cluster.admin(), "").await.iter().map(|sign| sign.office.as_str()).collect::<Vec<_>>(),
+        warnings(&cluster.admin(), "").await.iter().map(|sign| sign.office.as_str()).collect::<Vec<_>>(),
         [office; 2]
     );
-    assert_eq!(signs(&cluster.admin(), people::BUSY_OFFICE).await, []);
+    assert_eq!(warnings(&cluster.admin(), people::BUSY_OFFICE).await, []);
     let refused = async |desk: &Desk, office: &str| {
         let request = proto::ListSignsRequest { office: office.into(), ..Default::default() };
         desk.call(request).await.unwrap_err().problem().reason.clone()
@@ -69,7 +69,7 @@ async fn signs_come_and_go_with_their_trouble() {
     let moved = proto::OfficePerson { person_id, name, role, offices: vec![people::BUSY_OFFICE.into()] };
     cluster.admin().call(proto::PutPersonRequest { meta: None, person: Some(moved) }).await.unwrap();
     assert_eq!(refused(&head, office).await, "OFFICE_FOREIGN");
-    assert_eq!(signs(&head, "").await, []);
+    assert_eq!(warnings(&head, "").await, []);
 
     let mut ticket = called;
     for case in &drafts {
@@ -79,5 +79,5 @@ async fn signs_come_and_go_with_their_trouble() {
         officer.finish(&ticket, "1").await.unwrap();
         ticket = officer.call_next(office, "1").await.unwrap();
     }
-    assert_eq!(signs(&cluster.admin(), "").await, []);
+    assert_eq!(warnings(&cluster.admin(), "").await, []);
 }

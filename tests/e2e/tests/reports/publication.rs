@@ -4,7 +4,7 @@ use okno_client::v1 as proto;
 use okno_e2e::{
     cluster::Cluster,
     eventually, http, people, queue,
-    receipts::{accepted, issued, mark},
+    receipts::{accepted, issued, rating},
 };
 use serde_json::{Value, json};
 use std::{net::SocketAddr, time::Duration};
@@ -13,13 +13,13 @@ use tokio::{
     net::TcpSocket,
 };
 
-struct Got {
+struct HttpResponse {
     status: u16,
     head: String,
     body: String,
 }
 
-impl Got {
+impl HttpResponse {
     fn header(&self, name: &str) -> &str {
         self.head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap_or_default()
     }
@@ -33,7 +33,7 @@ impl Got {
 const PROXY: u8 = 9;
 
 /// Sends a GET from the loopback address that ends in `reader`. `more` holds complete extra header lines.
-async fn get(pages: SocketAddr, reader: u8, path: &str, more: &str) -> Got {
+async fn get(pages: SocketAddr, reader: u8, path: &str, more: &str) -> HttpResponse {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind(([127, 0, 0, reader], 0).into()).unwrap();
     let mut stream = socket.connect(pages).await.unwrap();
@@ -42,11 +42,11 @@ async fn get(pages: SocketAddr, reader: u8, path: &str, more: &str) -> Got {
     let mut answer = String::new();
     stream.read_to_string(&mut answer).await.unwrap();
     let (head, body) = answer.split_once("\r\n\r\n").unwrap();
-    Got { status: head[9..12].parse().unwrap(), head: head.to_owned(), body: body.to_owned() }
+    HttpResponse { status: head[9..12].parse().unwrap(), head: head.to_owned(), body: body.to_owned() }
 }
 
 /// Returns the number of `GetPublication` calls that node 1 has served.
-async fn asked(cluster: &Cluster) -> f64 {
+async fn publication_calls(cluster: &Cluster) -> f64 {
     let figures = http::get(cluster.entry(1).health, "/metrics").await.unwrap();
     let counts = figures.lines().filter(|line| line.contains("_total{") && line.contains("GetPublication"));
     counts.map(|line| line.rsplit(' ').next().unwrap().parse::<f64>().unwrap()).sum()
@@ -59,12 +59,12 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let officer = cluster.officer();
     let (open, done) = tokio::join!(accepted(&officer, 1, "8 900 000-00-01"), issued(&officer, 2));
     let third = accepted(&officer, 3, "").await;
     for case in [&open, &done, &third] {
-        cluster.desk("kiosk", "hall-tikhaya").call(mark(case, [4; 5], "")).await.unwrap();
+        cluster.desk("kiosk", "hall-tikhaya").call(rating(case, [4; 5], "")).await.unwrap();
     }
     let hours = (1..=7).map(|weekday| proto::DayHours { weekday, opens_minute: 540, closes_minute: 1_110 });
     let settings = proto::QueueSettings {
@@ -153,7 +153,7 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
     }
 
     // One client floods the server, varying the URL each time.
-    let (before, begun) = (asked(&cluster).await, std::time::Instant::now());
+    let (before, begun) = (publication_calls(&cluster).await, std::time::Instant::now());
     assert!(before >= 3.0, "the figure counts");
     let mut refusals = Vec::new();
     for round in 0..20 {
@@ -181,5 +181,5 @@ async fn anybody_reads_services_waits_and_numbers_and_the_cluster_hardly_notices
         assert_eq!(get(pages, PROXY, "/public", &head).await.status, 200, "its other visitors read on");
     }
     assert_eq!(get(pages, 4, "/sign-in", "").await.status, 200, "only what is published is limited");
-    assert!(asked(&cluster).await - before <= 1.0 + begun.elapsed().as_secs_f64() / 30.0);
+    assert!(publication_calls(&cluster).await - before <= 1.0 + begun.elapsed().as_secs_f64() / 30.0);
 }

@@ -11,7 +11,7 @@ use okno_e2e::{
     people,
     pki::{self, Leaf},
     queue,
-    receipts::{accepted, issued, mark, mark_rules, mark_summary},
+    receipts::{accepted, issued, rating, rating_rules, rating_summary},
     rig::Rig,
 };
 use std::time::Duration;
@@ -29,11 +29,11 @@ fn head(cluster: &Cluster) -> Desk {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_case_is_rated_once_and_no_officer_learns_how() {
     let cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let (officer, head, admin) = (cluster.officer(), head(&cluster), cluster.admin());
     let (kiosk, pages) = (cluster.desk("kiosk", "hall-tikhaya"), cluster.desk("web", "pages"));
-    assert_eq!(refused(officer.call(mark_rules()).await), "ACCESS_DENIED");
-    let warnings = admin.call(mark_rules()).await.unwrap().warnings;
+    assert_eq!(refused(officer.call(rating_rules()).await), "ACCESS_DENIED");
+    let warnings = admin.call(rating_rules()).await.unwrap().warnings;
     assert!(
         warnings[0].contains("smev is not installed") && warnings[1].contains("rechnaya"),
         "{warnings:?}"
@@ -47,7 +47,7 @@ async fn a_case_is_rated_once_and_no_officer_learns_how() {
     let before = seen().await;
     let by_number = |number: &str| proto::GiveMarkRequest {
         receipt: Some(proto::Receipt { number: number.into(), code: String::new() }),
-        ..mark(&first, [1, 2, 3, 4, 5], "")
+        ..rating(&first, [1, 2, 3, 4, 5], "")
     };
     // The first has a good check digit, and was never given out.
     for number in ["99999999992", "12345", ""] {
@@ -56,36 +56,36 @@ async fn a_case_is_rated_once_and_no_officer_learns_how() {
     let elsewhere = cluster.desk("kiosk", people::BUSY_KIOSK);
     assert_eq!(refused(elsewhere.call(by_number(&first.number)).await), "MARK_OFFICE_FOREIGN");
     assert_eq!(refused(pages.call(by_number(&first.number)).await), "RECEIPT_UNKNOWN");
-    assert_eq!(refused(officer.call(mark(&first, [5; 5], "")).await), "METHOD_NOT_ALLOWED");
-    assert_eq!(refused(kiosk.call(mark(&first, [5, 5, 261, 5, 5], "")).await), "FIELD_INVALID");
-    assert_eq!(refused(kiosk.call(mark(&accepted(&officer, 4, "").await, [5; 5], "")).await), "MARK_EARLY");
+    assert_eq!(refused(officer.call(rating(&first, [5; 5], "")).await), "METHOD_NOT_ALLOWED");
+    assert_eq!(refused(kiosk.call(rating(&first, [5, 5, 261, 5, 5], "")).await), "FIELD_INVALID");
+    assert_eq!(refused(kiosk.call(rating(&accepted(&officer, 4, "").await, [5; 5], "")).await), "MARK_EARLY");
 
     // Of two concurrent ratings, one counts. The missing channel blocks nothing.
     let typed = format!("№ {}-{}", &first.number[..3], &first.number[3..]);
     let (one, other) =
-        tokio::join!(kiosk.call(by_number(&typed)), pages.call(mark(&first, [1, 2, 3, 4, 5], "")));
+        tokio::join!(kiosk.call(by_number(&typed)), pages.call(rating(&first, [1, 2, 3, 4, 5], "")));
     let mut both = [one, other].map(|answer| answer.err().map(|error| error.reason().to_owned()));
     both.sort();
     assert_eq!(both, [None, Some("MARK_GIVEN".to_owned())]);
     assert_eq!(seen().await, before, "nothing that officers read has changed");
-    let alone = head.call(mark_summary("")).await.unwrap().total.unwrap();
+    let alone = head.call(rating_summary("")).await.unwrap().total.unwrap();
     assert_eq!((alone.cases, alone.criteria), (1, Vec::new()), "one mark would be that visitor's");
 
-    pages.call(mark(&second, [5, 4, 3, 4, 5], "8 900 000-00-01")).await.unwrap();
+    pages.call(rating(&second, [5, 4, 3, 4, 5], "8 900 000-00-01")).await.unwrap();
     let answers = [("speed".to_owned(), "средне".to_owned())].into();
     let bring = proto::BringMarkRequest { number: third.number.clone(), answers, ..Default::default() };
     assert_eq!(refused(cluster.desk("connector", "smev").call(bring.clone()).await), "ACCESS_DENIED");
     channel::connector(&cluster, "region-marks").call(bring).await.unwrap();
 
-    assert_eq!(refused(officer.call(mark_summary("")).await), "ACCESS_DENIED");
-    assert_eq!(refused(head.call(mark_summary(people::BUSY_OFFICE)).await), "OFFICE_FOREIGN");
-    let years = proto::GetMarkSummaryRequest { from: "01.01.2016".into(), ..mark_summary("") };
+    assert_eq!(refused(officer.call(rating_summary("")).await), "ACCESS_DENIED");
+    assert_eq!(refused(head.call(rating_summary(people::BUSY_OFFICE)).await), "OFFICE_FOREIGN");
+    let years = proto::GetMarkSummaryRequest { from: "01.01.2016".into(), ..rating_summary("") };
     assert_eq!(refused(head.call(years).await), "FIELD_INVALID");
-    let summary = head.call(mark_summary("")).await.unwrap();
+    let summary = head.call(rating_summary("")).await.unwrap();
     let counts: Vec<_> = summary.total.unwrap().criteria.into_iter().map(|one| one.counts).collect();
     assert_eq!(counts, [[1, 0, 1, 0, 1], [0, 1, 1, 1, 0], [0, 0, 2, 0, 0], [0, 0, 0, 2, 0], [0, 0, 0, 0, 2]]);
     assert_eq!((summary.waiting, summary.offices.len(), summary.services[0].cases), (3, 1, 3));
-    let days = mark_summary("");
+    let days = rating_summary("");
     let said = oknoctl(&cluster, &["mark", "summary", "--from", &days.from, "--to", &days.to]).await;
     assert_eq!(said.answer["offices"].as_array().map(Vec::len), Some(2), "{said:?}");
     cluster.assert_alike().await;
@@ -98,16 +98,20 @@ async fn a_mark_given_before_there_was_a_channel_reaches_the_monitoring() {
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let admin = cluster.admin();
-    admin.call(mark_rules()).await.unwrap();
+    admin.call(rating_rules()).await.unwrap();
     let case = issued(&cluster.officer(), 1).await;
-    cluster.desk("kiosk", "hall-tikhaya").call(mark(&case, [5, 4, 3, 2, 1], "900 000 00 01")).await.unwrap();
-    assert_eq!(admin.call(mark_summary("")).await.unwrap().waiting, 1);
+    cluster
+        .desk("kiosk", "hall-tikhaya")
+        .call(rating(&case, [5, 4, 3, 2, 1], "900 000 00 01"))
+        .await
+        .unwrap();
+    assert_eq!(admin.call(rating_summary("")).await.unwrap().waiting, 1);
 
     rig.connect(&cluster).await;
     eventually("the mark at the monitoring", Duration::from_secs(150), async || {
-        let summary = admin.call(mark_summary("")).await.map_err(|error| error.to_string())?;
+        let summary = admin.call(rating_summary("")).await.map_err(|error| error.to_string())?;
         if summary.passed == 1 { Ok(()) } else { Err(format!("{summary:?}\n{}", rig.log("okno-smev"))) }
     })
     .await;

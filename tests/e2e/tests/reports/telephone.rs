@@ -56,7 +56,7 @@ fn phone(
 
 /// Posts to the voice menu as the dial plan does and returns the response, retrying if the cluster was too
 /// slow.
-async fn ask(menu: SocketAddr, path: &str, form: &str) -> String {
+async fn query_menu(menu: SocketAddr, path: &str, form: &str) -> String {
     eventually("an answer of the menu", SOON, async || {
         let line = http::post(menu, path, form).await.map_err(|error| error.to_string())?;
         if line.starts_with("away|") { Err(line) } else { Ok(line) }
@@ -127,7 +127,7 @@ async fn a_thousand_guesses_shut_out_the_guesser_alone(cluster: &Cluster, case: 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_caller_hears_how_cases_stand_and_who_guesses_is_refused() {
     let cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let officer = cluster.officer();
     let older = accepted(&officer, 1, "8 (900) 000-00-01").await;
     let newer = accepted(&officer, 1, "+7 900 000 00 01").await;
@@ -144,26 +144,29 @@ async fn a_caller_hears_how_cases_stand_and_who_guesses_is_refused() {
             .ok_or(log.clone())
     })
     .await;
-    let said =
-        ask(menu, "/case", &format!("caller=&call=1.1&number={}&code={}", newer.number, newer.receipt_code))
-            .await;
+    let said = query_menu(
+        menu,
+        "/case",
+        &format!("caller=&call=1.1&number={}&code={}", newer.number, newer.receipt_code),
+    )
+    .await;
     let due: jiff::civil::Date = newer.deadline.as_ref().unwrap().date.parse().unwrap();
     let day = format!("okno/day-{}&digits/mon-{}", due.day(), due.month() - 1);
     assert_eq!(said, format!("told|{}&okno/state-accepted&okno/due-until&{day}", named(&newer)));
 
     let own = format!("caller={ANNA}&call=1.2&code={}&key=", newer.receipt_code);
     let list = format!("choose|{}&okno/press&digits/1&{}&okno/press&digits/2", named(&newer), named(&older));
-    assert_eq!(ask(menu, "/cases", &own).await, list);
-    assert_eq!(ask(menu, "/cases", &format!("{own}7")).await, list);
-    let said = ask(menu, "/cases", &format!("{own}2")).await;
+    assert_eq!(query_menu(menu, "/cases", &own).await, list);
+    assert_eq!(query_menu(menu, "/cases", &format!("{own}7")).await, list);
+    let said = query_menu(menu, "/cases", &format!("{own}2")).await;
     assert!(said.starts_with(&format!("told|{}&okno/state-ready", named(&older))), "{said}");
     let forged = format!("caller={ANNA}&call=1.3&code={}", strangers.receipt_code);
     assert_eq!(
-        ask(menu, "/cases", &forged).await,
+        query_menu(menu, "/cases", &forged).await,
         "again|okno/wrong",
         "the calling number alone proves nothing"
     );
-    assert_eq!(ask(menu, "/cases", &own.replace(ANNA, "")).await, "again|okno/hidden");
+    assert_eq!(query_menu(menu, "/cases", &own.replace(ANNA, "")).await, "again|okno/hidden");
 
     a_call_centre_has_few_rights(&cluster).await;
     a_thousand_guesses_shut_out_the_guesser_alone(&cluster, &older).await;
@@ -187,7 +190,7 @@ async fn dialled(spool: &Path, status: &str) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_applicant_is_called_and_the_case_says_what_came_of_it() {
     let cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let (officer, admin) = (cluster.officer(), cluster.admin());
     let module = shipped("telephone/calls-channel.toml").replace("1800000", "100").replace("7200000", "200");
     admin.call(channel::install(&module)).await.unwrap();

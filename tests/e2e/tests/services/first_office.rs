@@ -161,8 +161,11 @@ async fn settings_are_edited_as_often_as_one_likes_and_holidays_are_opened_with_
     // A holiday, and a Sunday.
     for day in ["2027-01-04", "2027-01-17"] {
         let refused = shell(&cluster, &format!("{set} --open-on {day}"));
-        let told = String::from_utf8_lossy(&refused.stderr).into_owned();
-        assert!(refused.status.code() == Some(2) && told.contains(&format!("--open-on {day}=")), "{told}");
+        let output = String::from_utf8_lossy(&refused.stderr).into_owned();
+        assert!(
+            refused.status.code() == Some(2) && output.contains(&format!("--open-on {day}=")),
+            "{output}"
+        );
     }
     run(&cluster, &format!("{set} --open-on 04.01.2027=10:00-15:00"));
     assert!(settings().contains("2027-01-04 10:00-15:00"));
@@ -190,9 +193,9 @@ async fn an_office_that_does_not_exist_has_no_empty_lists() {
         "directory person show --office",
     ] {
         let refused = shell(&cluster, &format!("oknoctl {command} nowhere"));
-        let told = String::from_utf8_lossy(&refused.stderr).into_owned();
-        assert_eq!(refused.status.code(), Some(1), "{command}: {told}");
-        assert!(told.contains("OFFICE_UNKNOWN") || told.contains("DIRECTORY_ENTRY_UNKNOWN"), "{told}");
+        let output = String::from_utf8_lossy(&refused.stderr).into_owned();
+        assert_eq!(refused.status.code(), Some(1), "{command}: {output}");
+        assert!(output.contains("OFFICE_UNKNOWN") || output.contains("DIRECTORY_ENTRY_UNKNOWN"), "{output}");
     }
 }
 
@@ -203,8 +206,8 @@ async fn a_load_names_the_windows_that_no_longer_fit() {
     run(&cluster, "oknoctl directory office put t4 --name X");
     // This is the former ticket prefix of passports, which no service has now.
     run(&cluster, "oknoctl directory window put t4 1 --groups П");
-    let told = run(&cluster, "oknoctl catalogue load --dry-run");
-    assert!(told.contains("t4: no window calls tickets of"), "{told}");
+    let output = run(&cluster, "oknoctl catalogue load --dry-run");
+    assert!(output.contains("t4: no window calls tickets of"), "{output}");
     run(&cluster, "oknoctl directory window put t4 2");
     assert!(!run(&cluster, "oknoctl catalogue load --dry-run").contains("t4"));
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 const SOON: Duration = Duration::from_secs(10);
 
 /// The steps from the first document to the archive, each with the state it leads to.
-fn whole_way(interagency: u32) -> Vec<(Step, State)> {
+fn remaining_steps(interagency: u32) -> Vec<(Step, State)> {
     vec![
         (Step::RequestInteragency(request_interagency()), State::Interagency),
         (
@@ -118,7 +118,7 @@ async fn a_visitor_is_served_from_the_ticket_to_the_archive() {
     assert_eq!(officer.finish(&called, "3").await.unwrap().state(), proto::TicketState::Finished);
 
     // The rest of the way, step by step.
-    for (step, state) in whole_way(1) {
+    for (step, state) in remaining_steps(1) {
         let answer =
             officer.step(&case, step.clone()).await.unwrap_or_else(|error| panic!("{step:?}: {error}"));
         assert_eq!(answer.state(), state, "{step:?}");

@@ -90,7 +90,7 @@ async fn export(desk: &Desk) -> Vec<proto::WatchQueueResponse> {
 #[tokio::test]
 async fn a_day_in_the_hall_from_booking_to_statistics() {
     let cluster = Cluster::start(3).await;
-    queue::settle(&cluster, |settings| {
+    queue::configure(&cluster, |settings| {
         settings.calls_before_no_show = Some(2);
         settings.special_days = open_on([date(1)]);
     })
@@ -200,7 +200,7 @@ async fn a_day_in_the_hall_from_booking_to_statistics() {
     recount(&cluster, &first.day);
     let journal = export(&cluster.desk("auditor", "revizor")).await;
     let ids: Vec<&String> =
-        journal.iter().filter_map(|told| told.event.as_ref()).map(|event| &event.id).collect();
+        journal.iter().filter_map(|events| events.event.as_ref()).map(|event| &event.id).collect();
     let once: BTreeSet<&String> = ids.iter().copied().collect();
     assert_eq!(once.len(), ids.len(), "an event's id names it");
 }
@@ -219,8 +219,8 @@ fn recount(cluster: &Cluster, day: &str) {
     };
     let export = cluster.scratch().join("journal.jsonl");
     std::fs::write(&export, oknoctl(&["queue", "export", "--office", OFFICE])).expect("room for a file");
-    let shown = oknoctl(&["queue", "statistics", "--office", OFFICE, "--from", day, "--to", day]);
-    let shown: Value = serde_json::from_slice(&shown).expect("JSON");
+    let displayed = oknoctl(&["queue", "statistics", "--office", OFFICE, "--from", day, "--to", day]);
+    let displayed: Value = serde_json::from_slice(&displayed).expect("JSON");
     let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../scripts/queue-statistics.py");
     let counted = Command::new("python3")
         .arg(script)
@@ -231,7 +231,7 @@ fn recount(cluster: &Cluster, day: &str) {
     assert!(counted.status.success(), "{}", String::from_utf8_lossy(&counted.stderr));
     let counted: Value = serde_json::from_slice(&counted.stdout).expect("JSON");
     for by in ["all", "hours", "services", "windows", "officers"] {
-        assert_eq!(present(&counted[by]), present(&shown[by]), "{by}");
+        assert_eq!(present(&counted[by]), present(&displayed[by]), "{by}");
         assert_ne!(present(&counted[by]), Value::Null, "{by}: nothing was counted");
     }
 }
@@ -252,7 +252,7 @@ fn present(value: &Value) -> Value {
 #[tokio::test]
 async fn closing_a_day_tells_of_those_who_had_booked() {
     let cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let (admin, officer, portal) = (cluster.admin(), cluster.officer(), cluster.desk("portal", "region"));
     let day = date(3);
     // The office code is in upper case; its bookings must still be counted.
@@ -285,7 +285,7 @@ async fn closing_a_day_tells_of_those_who_had_booked() {
         follow: true,
         ..proto::WatchQueueRequest::default()
     };
-    let mut told = portal.client.watch_queue(None, watch).await.expect("a portal hears of its bookings");
+    let mut events = portal.client.watch_queue(None, watch).await.expect("a portal hears of its bookings");
 
     // List the affected bookings both before and after the settings are saved.
     let tried = officer.call(hindered(Some(settings(&[&day])))).await.expect("listed").bookings;
@@ -293,10 +293,10 @@ async fn closing_a_day_tells_of_those_who_had_booked() {
     assert_eq!(officer.call(hindered(None)).await.expect("listed").bookings, []);
     assert_eq!(put(settings(&[&day])).await, Some(1));
     let listed = portal.call(hindered(None)).await.expect("its own").bookings;
-    let shown: Vec<_> = listed.iter().map(|one| (one.booking.clone(), one.hindrance())).collect();
-    assert_eq!(shown, [(booked.clone(), proto::BookingHindrance::Closed)]);
+    let displayed: Vec<_> = listed.iter().map(|one| (one.booking.clone(), one.hindrance())).collect();
+    assert_eq!(displayed, [(booked.clone(), proto::BookingHindrance::Closed)]);
     let mut next = async || loop {
-        let response = tokio::time::timeout(SOON, told.message()).await.expect("soon").expect("it goes on");
+        let response = tokio::time::timeout(SOON, events.message()).await.expect("soon").expect("it goes on");
         if let Some(booking) = response.expect("a message").booking {
             return booking;
         }
@@ -312,7 +312,7 @@ async fn closing_a_day_tells_of_those_who_had_booked() {
 async fn bad_input_gets_a_clear_refusal_and_loses_nothing() {
     let cluster = Cluster::start(3).await;
     let closed = date(2);
-    queue::settle(&cluster, |settings| {
+    queue::configure(&cluster, |settings| {
         settings.kiosk_pause_seconds = Some(60);
         settings.closed_days = vec![closed.clone()];
         settings.special_days = open_on([date(1)]);
@@ -322,7 +322,7 @@ async fn bad_input_gets_a_clear_refusal_and_loses_nothing() {
     let portal = cluster.desk("portal", "region");
 
     // A kiosk's retry gets the same ticket. A new request for what it was just given is refused.
-    let ask = |id: Uuid, attempt| proto::TakeTicketRequest {
+    let ticket_request = |id: Uuid, attempt| proto::TakeTicketRequest {
         meta: meta(id, attempt),
         office: OFFICE.into(),
         purpose: proto::VisitPurpose::Apply.into(),
@@ -330,10 +330,10 @@ async fn bad_input_gets_a_clear_refusal_and_loses_nothing() {
         category: String::new(),
     };
     let id = okno_client::new_request_id();
-    let given = kiosk.call(ask(id, 1)).await.expect("a ticket").ticket;
-    let again = kiosk.call(ask(id, 2)).await.expect("the same").ticket;
+    let given = kiosk.call(ticket_request(id, 1)).await.expect("a ticket").ticket;
+    let again = kiosk.call(ticket_request(id, 2)).await.expect("the same").ticket;
     assert_eq!(given, again);
-    assert_eq!(refused(kiosk.call(ask(okno_client::new_request_id(), 1)).await), "KIOSK_REPEATS");
+    assert_eq!(refused(kiosk.call(ticket_request(okno_client::new_request_id(), 1)).await), "KIOSK_REPEATS");
     assert_eq!(officer.tickets(OFFICE).await.expect("listed").len(), 1);
 
     // Two windows call the same number: one of them has the visitor.
@@ -385,7 +385,7 @@ async fn bad_input_gets_a_clear_refusal_and_loses_nothing() {
 #[tokio::test]
 async fn a_board_goes_on_at_another_node_and_is_the_same_everywhere() {
     let mut cluster = Cluster::start(3).await;
-    queue::settle(&cluster, |_| {}).await;
+    queue::configure(&cluster, |_| {}).await;
     let officer = cluster.officer();
     let request =
         || proto::WatchBoardRequest { office: OFFICE.into(), ..proto::WatchBoardRequest::default() };
@@ -446,9 +446,9 @@ async fn a_board_goes_on_at_another_node_and_is_the_same_everywhere() {
         let mut watch = BoardWatch::new(board_at(node), request());
         let picture = watch.next().await.expect("the picture");
         assert!(picture.anew);
-        let mut shown = Board::default();
-        shown.take(&picture);
-        assert_eq!(numbers(&shown), [(standing.number.clone(), "1".to_owned())]);
+        let mut displayed = Board::default();
+        displayed.take(&picture);
+        assert_eq!(numbers(&displayed), [(standing.number.clone(), "1".to_owned())]);
         let after = proto::WatchBoardRequest { after: Some(board.sequence), ..request() };
         let news = BoardWatch::new(board_at(node), after).next().await.expect("the news");
         assert!(!news.anew);
@@ -460,7 +460,7 @@ async fn a_board_goes_on_at_another_node_and_is_the_same_everywhere() {
 #[tokio::test]
 async fn an_outside_queue_system_tells_and_is_told() {
     let cluster = Cluster::start(3).await;
-    queue::settle(&cluster, |settings| {
+    queue::configure(&cluster, |settings| {
         let connectors = vec!["smev".to_owned()];
         settings.outside = vec![proto::OutsideSystem { system: "hall2".into(), connectors }];
     })
@@ -471,8 +471,8 @@ async fn an_outside_queue_system_tells_and_is_told() {
         follow: true,
         ..proto::WatchQueueRequest::default()
     };
-    let mut told = connector.client.watch_queue(None, follow).await.expect("a stream");
-    let began = told.message().await.expect("it goes on").expect("a sign of life");
+    let mut events = connector.client.watch_queue(None, follow).await.expect("a stream");
+    let began = events.message().await.expect("it goes on").expect("a sign of life");
     assert_eq!(began.event, None);
 
     let event = |id: &str, kind: OutsideKind, window: &str| proto::TellOutsideEventRequest {
@@ -511,9 +511,9 @@ async fn an_outside_queue_system_tells_and_is_told() {
 
     // The outbound stream has the same kinds of events, once each.
     let mut kinds = Vec::new();
-    let told = eventually("the connector is told", SOON, async || {
+    let events = eventually("the connector is told", SOON, async || {
         while kinds.len() < 4 {
-            match tokio::time::timeout(SOON, told.message()).await {
+            match tokio::time::timeout(SOON, events.message()).await {
                 Ok(Ok(Some(response))) => kinds.extend(response.event.map(|event| event.kind())),
                 other => return Err(format!("{other:?}")),
             }
@@ -522,5 +522,5 @@ async fn an_outside_queue_system_tells_and_is_told() {
     })
     .await;
     let expected = [OutsideKind::Registered, OutsideKind::Called, OutsideKind::Begun, OutsideKind::Finished];
-    assert_eq!(told, expected);
+    assert_eq!(events, expected);
 }

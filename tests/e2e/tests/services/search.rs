@@ -90,9 +90,9 @@ async fn a_case_is_found_by_name_and_its_applicant_put_right() {
     assert_eq!(list(&officer, by_name(people::QUIET_OFFICE, "Cеменова")).await.unwrap(), [cases[0].clone()]);
     let request = proto::GetCaseHistoryRequest { case_id: cases[0].clone(), ..Default::default() };
     let events = officer.call(request).await.unwrap().events;
-    let told =
+    let reported =
         events.iter().find(|event| event.kind == "applicants_corrected").expect("it stands in the history");
-    assert!(told.text.contains("last name Семёнава → Семёнова (reason: опечатка)"), "{}", told.text);
+    assert!(reported.text.contains("last name Семёнава → Семёнова (reason: опечатка)"), "{}", reported.text);
 
     // The same from the command line, where only what is given changes.
     oknoctl(&cluster, &["case", "correct", &cases[1], "--phone", "89000000002", "--reason", "новый номер"]);
@@ -150,10 +150,10 @@ async fn consultations_are_recorded_listed_and_counted() {
     officer.call(with_ticket).await.unwrap();
 
     let office = people::QUIET_OFFICE;
-    let told = oknoctl(&cluster, &["queue", "consult", "--office", office, "--note", "по телефону"]);
-    assert_eq!(told.trim(), "consultation 4 recorded");
-    let told = oknoctl(&cluster, &["queue", "consultations", "--office", office, "--day", &day]);
-    assert!(told.contains("сроки") && told.contains("по телефону"), "{told}");
+    let reported = oknoctl(&cluster, &["queue", "consult", "--office", office, "--note", "по телефону"]);
+    assert_eq!(reported.trim(), "consultation 4 recorded");
+    let reported = oknoctl(&cluster, &["queue", "consultations", "--office", office, "--day", &day]);
+    assert!(reported.contains("сроки") && reported.contains("по телефону"), "{reported}");
 
     let list = proto::ListConsultationsRequest {
         office: people::QUIET_OFFICE.into(),
@@ -179,10 +179,10 @@ async fn consultations_are_recorded_listed_and_counted() {
         to: day,
         ..Default::default()
     };
-    let told = officer.call(request).await.unwrap();
-    assert_eq!(told.all.expect("all").consultations, 4);
+    let reported = officer.call(request).await.unwrap();
+    assert_eq!(reported.all.expect("all").consultations, 4);
     assert_eq!(
-        (told.services[people::SERVICE].consultations, told.officers[people::OFFICER].consultations),
+        (reported.services[people::SERVICE].consultations, reported.officers[people::OFFICER].consultations),
         (3, 4)
     );
 }

@@ -53,7 +53,7 @@ async fn a_lease_is_renewed_and_the_loss_of_a_node_is_told() {
 
     // The leader is lost: the workstation attached to another node learns of it.
     cluster.kill(leader);
-    let told = tokio::time::timeout(SOON, async {
+    let notice_received = tokio::time::timeout(SOON, async {
         let mut sequence = 1;
         loop {
             match next(&mut down).await {
@@ -74,7 +74,7 @@ async fn a_lease_is_renewed_and_the_loss_of_a_node_is_told() {
     })
     .await
     .expect("the notice arrives");
-    assert!(!told.kind.is_empty());
+    assert!(!notice_received.kind.is_empty());
 }
 
 const WORKSTATION: &str = "ws-tikhaya-3";
@@ -92,7 +92,7 @@ async fn cluster() -> Cluster {
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    queue::settle(&cluster, |settings| settings.unattended_grace_seconds = Some(GRACE_SECONDS)).await;
+    queue::configure(&cluster, |settings| settings.unattended_grace_seconds = Some(GRACE_SECONDS)).await;
     cluster
 }
 

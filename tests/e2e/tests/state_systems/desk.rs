@@ -35,12 +35,12 @@ fn oknoctl(cluster: &Cluster, words: &str) -> Result<String, String> {
 }
 
 /// An officer with a case.
-struct Work {
+struct OfficerCase {
     officer: Desk,
     case: String,
 }
 
-impl Work {
+impl OfficerCase {
     async fn send(&self, requests: Vec<v1::KindRequest>, sequential: bool) -> Result<Vec<u32>, CallError> {
         let ask = v1::AskKindsRequest { meta: None, case_id: self.case.clone(), requests, sequential };
         Ok(self.officer.call(ask).await?.requests)
@@ -88,7 +88,7 @@ fn values(answer: &v1::AuthorityAnswer) -> String {
 async fn a_fee_is_looked_up_in_all_six_ways_and_a_payment_document_is_printed() {
     let (cluster, rig) = Rig::start(3).await;
     let officer = cluster.officer();
-    let work = Work { case: officer.open(7).await.unwrap(), officer };
+    let work = OfficerCase { case: officer.open(7).await.unwrap(), officer };
     let case = &work.case;
 
     // The service has a fee, and the case knows the payer: nothing is typed.
@@ -116,8 +116,8 @@ async fn a_fee_is_looked_up_in_all_six_ways_and_a_payment_document_is_printed() 
     assert!(oknoctl(&cluster, &format!("ask send {case} --needed")).unwrap().contains("nothing is left"));
 
     // One typo makes the whole batch of requests fail.
-    let slip = request("gmp.charges-by-uin", &[("uin", "18810000000000000002")]);
-    let refused = work.send(vec![request("gmp.charges-by-payer", &[]), slip], false).await.unwrap_err();
+    let mistyped = request("gmp.charges-by-uin", &[("uin", "18810000000000000002")]);
+    let refused = work.send(vec![request("gmp.charges-by-payer", &[]), mistyped], false).await.unwrap_err();
     assert!(refused.problem().message.contains("check digits agree"), "{refused:?}");
     assert!(oknoctl(&cluster, &format!("ask send {case} gmp.charges-by-uin uin=1 --dry-run")).is_err());
 
@@ -145,10 +145,11 @@ async fn a_fee_is_looked_up_in_all_six_ways_and_a_payment_document_is_printed() 
         (nothing.request.unwrap().state.as_str(), nothing.answer.unwrap().outcome.as_str()),
         ("answered", "no-data")
     );
-    let shown = oknoctl(&cluster, &format!("ask show {case} 4")).unwrap().replace('\u{a0}', " ");
+    let printed_text = oknoctl(&cluster, &format!("ask show {case} 4")).unwrap().replace('\u{a0}', " ");
     assert!(
-        shown.contains("4 000,00 руб., to pay 2 500,00 руб.") && shown.contains("Учебное ведомство"),
-        "{shown}"
+        printed_text.contains("4 000,00 руб., to pay 2 500,00 руб.")
+            && printed_text.contains("Учебное ведомство"),
+        "{printed_text}"
     );
 
     // Only what is owed is printed, and the sheet stays with the case.
@@ -231,7 +232,7 @@ async fn registers_accounts_addresses_and_other_centres_are_asked_from_a_case() 
     rig.connect(&cluster).await;
     import_addresses(&rig);
     let officer = cluster.officer();
-    let work = Work { case: channel::accepted_case(&officer, 9).await.unwrap(), officer };
+    let work = OfficerCase { case: channel::accepted_case(&officer, 9).await.unwrap(), officer };
     let case = &work.case;
 
     // In order: the second waits for the first, and goes on after "no data".

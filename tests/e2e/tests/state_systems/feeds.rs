@@ -63,7 +63,7 @@ async fn to_the_end(officer: &Desk, case: &str) {
 
 /// Returns the XML of the messages with this root element that the emulator accepted, oldest first, after the
 /// SMEV transform.
-async fn taken(rig: &Rig, root: &str) -> Vec<String> {
+async fn accepted_xml(rig: &Rig, root: &str) -> Vec<String> {
     let received = rig.received().await;
     let good = received.iter().filter(|one| one["root"] == root && one["fault"] == "");
     good.map(|one| one["xml"].as_str().unwrap().to_owned()).collect()
@@ -119,13 +119,14 @@ async fn what_happens_is_told_once_and_in_order_over_a_pause_and_a_change_of_lea
         let metrics = http::get(health, "/metrics").await.unwrap();
         let figures: Vec<_> = metrics.lines().filter(|line| line.starts_with("okno_feed_")).collect();
         let all = ["delivered_total{feed=\"facts\"} 39", "delivered_total{feed=\"statuses\"} 21"];
-        let shown = |figure: &&str| figures.iter().any(|line| line.trim_end_matches(".0").ends_with(figure));
-        if all.iter().all(shown) { Ok(()) } else { Err(figures.join(" ")) }
+        let is_exported =
+            |metric: &&str| figures.iter().any(|line| line.trim_end_matches(".0").ends_with(metric));
+        if all.iter().all(is_exported) { Ok(()) } else { Err(figures.join(" ")) }
     })
     .await;
 
     // Every fact came once, the refused one twice; each after the one that it names.
-    let mut facts = taken(&rig, "FactRequest").await;
+    let mut facts = accepted_xml(&rig, "FactRequest").await;
     assert_eq!(facts.len(), 3 * VISIT.len() + 1);
     let mut seen = BTreeSet::new();
     facts.retain(|xml| seen.insert(between(xml, " id=\"", '"').to_owned()));
@@ -142,7 +143,7 @@ async fn what_happens_is_told_once_and_in_order_over_a_pause_and_a_change_of_lea
     }
     assert_eq!(visits.into_values().collect::<Vec<_>>(), [VISIT; 3]);
 
-    let statuses = taken(&rig, "ElkOrderRequest").await;
+    let statuses = accepted_xml(&rig, "ElkOrderRequest").await;
     for (visitor, case) in (2..).zip(&cases) {
         let number = officer.case(case).await.unwrap().number;
         let own: Vec<_> = statuses.iter().filter(|xml| between(xml, "orderNumber>", '<') == number).collect();

@@ -3,7 +3,7 @@
 use okno_client::v1 as proto;
 use okno_e2e::channel::exchanges;
 use okno_e2e::rig::{self, Rig};
-use okno_e2e::smev::{self, Asked, LIES};
+use okno_e2e::smev::{self, LIES, SmevRequest};
 use serde_json::json;
 
 #[tokio::test(flavor = "multi_thread")]
@@ -12,10 +12,10 @@ async fn every_lie_is_parked_with_its_reason_and_the_true_answer_still_comes() {
     let (officer, admin) = (cluster.officer(), cluster.admin());
 
     // Each request gets only a forged answer; it does not matter which gets which.
-    let mut asked = Vec::new();
+    let mut requests = Vec::new();
     for (visitor, (lie, ..)) in (0..).zip(LIES) {
         smev::order_lie(&rig, lie, "held").await;
-        asked.push(Asked::charge(&officer, visitor).await);
+        requests.push(SmevRequest::charge(&officer, visitor).await);
     }
     let mut wrong = Vec::new();
     for lie in LIES {
@@ -28,28 +28,28 @@ async fn every_lie_is_parked_with_its_reason_and_the_true_answer_still_comes() {
                 let request =
                     proto::GetChannelBodyRequest { channel: rig::CHANNEL.into(), whose, read: None };
                 let body = admin.call(request).await.unwrap().body;
-                let kept = okno_client::state::Answer::read(&admin.client, &body).await.unwrap().received;
+                let stored = okno_client::state::Answer::read(&admin.client, &body).await.unwrap().received;
                 let least = if lie.0 == "huge" { 50_000_000 } else { 2_000 };
-                if kept.size < least {
-                    wrong.push(format!("{}: {} bytes are kept", lie.0, kept.size));
+                if stored.size < least {
+                    wrong.push(format!("{}: {} bytes are kept", lie.0, stored.size));
                 }
             }
         }
     }
     assert!(wrong.is_empty(), "{wrong:#?}");
-    for one in &asked {
+    for one in &requests {
         let (request, answer) = one.read(&officer).await;
         assert_eq!((request.state.as_str(), answer), ("sent", None), "a lie has reached a case");
     }
     rig.order(json!({"do": "release"})).await;
-    for one in &asked {
-        one.truly_answered(&officer).await.unwrap();
+    for one in &requests {
+        one.check_answer(&officer).await.unwrap();
     }
 
     // An answer in an uninstalled version is genuine, so it is acknowledged and stored, and the officer is
     // notified.
     smev::order_lie(&rig, "unknown-version", "never").await;
-    let (request, _) = Asked::charge(&officer, 20).await.ended(&officer).await;
+    let (request, _) = SmevRequest::charge(&officer, 20).await.ended(&officer).await;
     assert!(request.state == "rejected" && request.summary.contains("99.0.0"), "{request:?}");
     smev::refused(&rig, &admin, ("unknown-version", "ANSWER_UNREADABLE", true)).await.unwrap();
 
@@ -58,8 +58,8 @@ async fn every_lie_is_parked_with_its_reason_and_the_true_answer_still_comes() {
     for (order, letters) in [(json!({"do": "repeat"}), 0), (json!({"do": "lie", "lie": "twice"}), 1)] {
         let before = rig.counts().await["accepted"].as_u64().unwrap();
         rig.order(order.clone()).await;
-        let one = Asked::charge(&officer, 21).await;
-        one.truly_answered(&officer).await.unwrap();
+        let one = SmevRequest::charge(&officer, 21).await;
+        one.check_answer(&officer).await.unwrap();
         rig.counted("accepted", before + 2).await;
         okno_e2e::eventually("the case's letters", rig::ANSWERED_WITHIN, async || {
             let read = exchanges(&officer, &one.case).await.unwrap();

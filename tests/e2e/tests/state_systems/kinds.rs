@@ -31,9 +31,9 @@ const SCHEMA: &str = r#"<xs:schema xmlns:xs="http://www.w3.org/2001/XMLSchema" e
 </xs:schema>"#;
 
 /// Runs an `okno-smev` command with the connector's settings and returns its combined output.
-fn command(rig: &Rig, words: &[&str]) -> Result<String, String> {
+fn command(rig: &Rig, args: &[&str]) -> Result<String, String> {
     let mut command = bare(&std::path::absolute(sibling("okno-smev")).unwrap());
-    let output = command.current_dir(&rig.keys).args(["--config", "smev.toml"]).args(words).output().unwrap();
+    let output = command.current_dir(&rig.keys).args(["--config", "smev.toml"]).args(args).output().unwrap();
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     if output.status.success() { Ok(text) } else { Err(text) }
 }
@@ -41,8 +41,12 @@ fn command(rig: &Rig, words: &[&str]) -> Result<String, String> {
 async fn ended(officer: &Desk, case: &str, number: u32) -> v1::GetAnswerResponse {
     eventually(&format!("the end of request {number}"), ANSWERED_WITHIN, async || {
         let wanted = v1::GetAnswerRequest { case_id: case.into(), number, ..Default::default() };
-        let told = officer.call(wanted).await.map_err(|error| error.to_string())?;
-        if told.request.as_ref().unwrap().ended_at.is_some() { Ok(told) } else { Err(format!("{told:?}")) }
+        let response = officer.call(wanted).await.map_err(|error| error.to_string())?;
+        if response.request.as_ref().unwrap().ended_at.is_some() {
+            Ok(response)
+        } else {
+            Err(format!("{response:?}"))
+        }
     })
     .await
 }
@@ -75,7 +79,7 @@ async fn every_shipped_kind_goes_there_and_back_with_its_sample() {
     );
     cluster.admin().call(channel::install(&module)).await.unwrap();
     let case = channel::accepted_case(&officer, 1).await.unwrap();
-    let mut ask = channel::ask(&case, "all", b"");
+    let mut ask = channel::outbound_request(&case, "all", b"");
     let one = ask.bodies.remove(0);
     for (_, sample) in &samples {
         ask.bodies.push(one.clone());

@@ -103,7 +103,7 @@ async fn who_decided_and_signed_what_is_checked_when_it_is_brought_and_again_lat
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     accounts::open(&cluster, people::HEAD).await;
     let (officer, pages) = (cluster.officer(), cluster.desk("web", "pages"));
     let head = accounts::sign_in(&pages, proto::AccountKind::Operator, people::HEAD, accounts::PASSWORD)
@@ -196,9 +196,9 @@ async fn who_decided_and_signed_what_is_checked_when_it_is_brought_and_again_lat
         (rig.keys.join("text").display().to_string(), rig.keys.join("text.sig").display().to_string());
     oknoctl(&cluster, &["signature", "text", &case.0, "decision", "1", "--out", &text]).await.done();
     std::fs::write(&sig, sign(&rig, "officer", &std::fs::read(&text).unwrap()).await).unwrap();
-    let said =
+    let output =
         oknoctl(&cluster, &["signature", "sign", &case.0, "decision", "1", "--signature", &sig]).await.done();
-    assert_eq!(said["check"], "SIGNATURE_CHECK_VALID");
+    assert_eq!(output["check"], "SIGNATURE_CHECK_VALID");
     let heads = BASE64_STANDARD.encode(sign(&rig, "colleague", decision.text.as_bytes()).await);
     let pem = format!("-----BEGIN CMS-----\r\n{heads}\r\n-----END CMS-----\r\n");
     assert_eq!(fault(case.sign(&officer, "decision", &decision.id, pem.as_bytes()).await), "not-own");
@@ -237,8 +237,8 @@ async fn who_decided_and_signed_what_is_checked_when_it_is_brought_and_again_lat
     rig.start_signer().await;
     let again = sign(&rig, "officer", request.text.as_bytes()).await;
     assert_eq!(fault(case.sign(&officer, "request", &request.id, &again).await), "revoked");
-    let said = oknoctl(&cluster, &["signature", "check", &case.0]).await;
-    assert!(said.code == 1 && said.error.contains("2 of 7 signatures are not good"), "{said:?}");
+    let output = oknoctl(&cluster, &["signature", "check", &case.0]).await;
+    assert!(output.code == 1 && output.error.contains("2 of 7 signatures are not good"), "{output:?}");
     let told = |one: proto::CaseSignature| {
         let finding = one.finding.unwrap();
         let later = if finding.revoked_later.is_some() { ", revoked later" } else { "" };

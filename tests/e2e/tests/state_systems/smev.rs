@@ -9,16 +9,16 @@ use okno_e2e::{
     eventually, people,
     process::Process,
     rig::{ANSWERED_WITHIN, CHANNEL, Rig},
-    smev::{self, Asked, UIN},
+    smev::{self, SmevRequest, UIN},
 };
 use okno_signing::{Signer, streebog256};
 use serde_json::{Value, json};
 
-async fn figures(admin: &Desk, what: &str, holds: impl Fn(&v1::ChannelFigures) -> bool) {
+async fn wait_stats(admin: &Desk, what: &str, holds: impl Fn(&v1::ChannelFigures) -> bool) {
     eventually(what, ANSWERED_WITHIN, async || {
         let request = v1::ShowChannelRequest { channel: CHANNEL.into(), read: None };
-        let figures = admin.call(request).await.unwrap().figures.unwrap();
-        if holds(&figures) { Ok(()) } else { Err(figures) }
+        let wait_stats = admin.call(request).await.unwrap().figures.unwrap();
+        if holds(&wait_stats) { Ok(()) } else { Err(wait_stats) }
     })
     .await;
 }
@@ -29,7 +29,7 @@ async fn body(officer: &Desk, case: &str, body: Option<&v1::BodyReference>) -> V
 }
 
 /// Waits for the end of a request, and gives what the case keeps of it.
-async fn ended(officer: &Desk, asked: &Asked) -> (v1::CaseExchange, Answer) {
+async fn ended(officer: &Desk, asked: &SmevRequest) -> (v1::CaseExchange, Answer) {
     let exchange = eventually(&format!("the end of {asked:?}"), ANSWERED_WITHIN, async || {
         let all = exchanges(officer, &asked.case).await.unwrap().exchanges;
         let exchange = all.into_iter().find(|one| one.number == asked.number).unwrap();
@@ -62,12 +62,12 @@ async fn calls(rig: &Rig, text: &str, fault: &str) -> Vec<Value> {
 
 /// Sends a request that the emulator's control commands can single out. Returns it with the text that
 /// identifies it.
-async fn marked(officer: &Desk, visitor: u32) -> (Asked, String) {
+async fn marked(officer: &Desk, visitor: u32) -> (SmevRequest, String) {
     let case = officer.open(visitor).await.unwrap();
-    (Asked::kind(officer, &case, "gmp.charges-by-payer", &[]).await, mark(visitor))
+    (SmevRequest::kind(officer, &case, "gmp.charges-by-payer", &[]).await, marker(visitor))
 }
 
-fn mark(visitor: u32) -> String {
+fn marker(visitor: u32) -> String {
     format!(">101{visitor:019}<")
 }
 
@@ -86,8 +86,8 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
 
     // SMEV takes one request and its receipt is lost; it refuses another for now. Then leader and connector are killed.
     rig.order(json!({"do": "hold"})).await;
-    rig.order(json!({"do": "lose", "what": "reply", "times": 1_000, "matching": mark(1)})).await;
-    rig.order(json!({"do": "fault", "fault": "SMEVFailure", "times": 1_000, "matching": mark(2)})).await;
+    rig.order(json!({"do": "lose", "what": "reply", "times": 1_000, "matching": marker(1)})).await;
+    rig.order(json!({"do": "fault", "fault": "SMEVFailure", "times": 1_000, "matching": marker(2)})).await;
     let asked = [marked(&officer, 1).await, marked(&officer, 2).await, marked(&officer, 3).await];
     for ((one, _), why) in asked.iter().zip(["Нет связи", "SMEVFailure"]) {
         eventually("a word on why it waits", ANSWERED_WITHIN, async || {
@@ -96,7 +96,7 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
         })
         .await;
     }
-    figures(&admin, "a request that waits at SMEV", |figures| figures.awaiting == 1).await;
+    wait_stats(&admin, "a request that waits at SMEV", |figures| figures.awaiting == 1).await;
     let leader = cluster.leader().await;
     cluster.kill(leader);
     rig.kill_connector();
@@ -134,14 +134,14 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
     let log = rig.keys.join("second.log");
     second.stderr(std::fs::File::create(&log).unwrap());
     let _second = Process::start(second, "okno-smev").unwrap();
-    let says = async |words: &str| {
-        eventually(words, ANSWERED_WITHIN, async || {
+    let wait_log = async |expected: &str| {
+        eventually(expected, ANSWERED_WITHIN, async || {
             let text = std::fs::read_to_string(&log).unwrap();
-            if text.contains(words) { Ok(()) } else { Err(text) }
+            if text.contains(expected) { Ok(()) } else { Err(text) }
         })
         .await;
     };
-    says("POLLER_OTHER").await;
+    wait_log("POLLER_OTHER").await;
     let poll = v1::HoldPolling { queue: "q".into(), holder: "h".into(), for_ms: 60_000 };
     let notes = vec![v1::MessageNote { said: Some(v1::message_note::Said::Poll(poll)) }];
     let stranger = channel::connector(&cluster, "egrn-1");
@@ -150,17 +150,19 @@ async fn a_message_keeps_its_id_and_gets_its_answer_whoever_is_killed() {
     let first = rig.connector().unwrap();
     first.signal(libc::SIGTERM);
     assert!(first.ended(ANSWERED_WITHIN).await.unwrap().success());
-    says("this process polls SMEV").await;
-    Asked::charge(&officer, 4).await.truly_answered(&officer).await.unwrap();
+    wait_log("this process polls SMEV").await;
+    SmevRequest::charge(&officer, 4).await.check_answer(&officer).await.unwrap();
     rig.drained().await;
-    figures(&admin, "an empty channel", |figures| (figures.live, figures.dead, figures.letters) == (0, 0, 0))
-        .await;
+    wait_stats(&admin, "an empty channel", |figures| {
+        (figures.live, figures.dead, figures.letters) == (0, 0, 0)
+    })
+    .await;
     assert_eq!(rig.counts().await["requests"], 4);
 }
 
 /// The expected outcome of a request after a fault.
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Then {
+enum Expected {
     /// It is answered after a second call, using this many message ids in total.
     Answered(usize),
     /// It becomes a dead letter, and is answered after an operator redrives it.
@@ -175,20 +177,23 @@ async fn every_fault_and_status_has_its_reaction() {
     let (cluster, rig) = Rig::start(1).await;
     let (officer, admin) = (cluster.officer(), cluster.admin());
     let table = [
-        ("SMEVFailure DestinationOverflow", Then::Answered(1)),
-        ("StaleMessageId EndOfLifeReached QuoteLimitExceeded", Then::Answered(2)),
-        ("SenderIsNotRegistered CertificateIsNotFound CertificateIsExpired", Then::Answered(2)),
-        ("MessageIsAlreadySent", Then::Waits),
-        ("AttachmentSizeLimitExceeded InvalidContent", Then::Rejected),
+        ("SMEVFailure DestinationOverflow", Expected::Answered(1)),
+        ("StaleMessageId EndOfLifeReached QuoteLimitExceeded", Expected::Answered(2)),
+        ("SenderIsNotRegistered CertificateIsNotFound CertificateIsExpired", Expected::Answered(2)),
+        ("MessageIsAlreadySent", Expected::Waits),
+        ("AttachmentSizeLimitExceeded InvalidContent", Expected::Rejected),
         (
             "InvalidMessageIdFormat AttachmentContentMiscoordination TransactionCodeInvalid IncorrectResponseContentType",
-            Then::Dead,
+            Expected::Dead,
         ),
         (
             "AccessDenied PersonalAccessDenied RecipientIsNotFound BusinessDataTypeIsNotSupported UnknownMessageType",
-            Then::Dead,
+            Expected::Dead,
         ),
-        ("PoorSOAPEnvelopeFormat NoSignatureFound IncorrectSignatureTarget SignatureIsInvalid", Then::Dead),
+        (
+            "PoorSOAPEnvelopeFormat NoSignatureFound IncorrectSignatureTarget SignatureIsInvalid",
+            Expected::Dead,
+        ),
     ];
     for (fault, on) in
         [("SMEVFailure", "GetResponse"), ("SMEVFailure", "Ack"), ("TargetMessageIsNotFound", "Ack")]
@@ -198,7 +203,7 @@ async fn every_fault_and_status_has_its_reaction() {
     let mut asked = Vec::new();
     let faults = table.iter().flat_map(|(names, then)| names.split(' ').map(move |name| (name, *then)));
     for (visitor, (fault, then)) in (1..).zip(faults) {
-        rig.order(json!({"do": "fault", "fault": fault, "matching": mark(visitor)})).await;
+        rig.order(json!({"do": "fault", "fault": fault, "matching": marker(visitor)})).await;
         asked.push((fault, then, marked(&officer, visitor).await));
     }
     let statuses = [
@@ -214,7 +219,7 @@ async fn every_fault_and_status_has_its_reaction() {
     ];
     let mut told = Vec::new();
     for (visitor, (mut order, state, words)) in (100..).zip(statuses) {
-        (order["do"], order["matching"]) = ("answer".into(), mark(visitor).into());
+        (order["do"], order["matching"]) = ("answer".into(), marker(visitor).into());
         rig.order(order).await;
         told.push((marked(&officer, visitor).await.0, state, words));
     }
@@ -226,8 +231,8 @@ async fn every_fault_and_status_has_its_reaction() {
         );
     }
 
-    let dead: Vec<_> = asked.iter().filter(|(_, then, _)| *then == Then::Dead).collect();
-    figures(&admin, "dead letters", |figures| figures.dead as usize == dead.len()).await;
+    let dead: Vec<_> = asked.iter().filter(|(_, then, _)| *then == Expected::Dead).collect();
+    wait_stats(&admin, "dead letters", |figures| figures.dead as usize == dead.len()).await;
     let letters =
         admin.call(v1::ListDeadLettersRequest { channel: CHANNEL.into(), ..Default::default() }).await;
     let letters = letters.unwrap().letters;
@@ -241,7 +246,7 @@ async fn every_fault_and_status_has_its_reaction() {
         .call(v1::RedriveDeadLettersRequest { channel: CHANNEL.into(), oldest: 64, ..Default::default() })
         .await
         .unwrap();
-    figures(&admin, "one request left", |figures| {
+    wait_stats(&admin, "one request left", |figures| {
         (figures.live, figures.awaiting, figures.dead) == (1, 1, 0)
     })
     .await;
@@ -250,13 +255,13 @@ async fn every_fault_and_status_has_its_reaction() {
         let ids =
             calls.iter().map(|call| call["id"].to_string()).collect::<std::collections::BTreeSet<_>>().len();
         let (state, expected) = match then {
-            Then::Answered(ids) => ("answered", (2, *ids)),
-            Then::Dead => ("answered", (2, 2)),
-            Then::Rejected => ("rejected", (1, 1)),
-            Then::Waits => ("sent", (1, 1)),
+            Expected::Answered(ids) => ("answered", (2, *ids)),
+            Expected::Dead => ("answered", (2, 2)),
+            Expected::Rejected => ("rejected", (1, 1)),
+            Expected::Waits => ("sent", (1, 1)),
         };
         assert_eq!((calls.len(), ids), expected, "{fault}: {calls:?}");
-        if *then != Then::Waits {
+        if *then != Expected::Waits {
             let (exchange, _) = ended(&officer, one).await;
             assert!(
                 exchange.state == state && (state == "answered" || exchange.reason.contains(fault)),
@@ -280,10 +285,13 @@ async fn install_raw_asks(cluster: &Cluster) {
     cluster.admin().call(channel::install(&text)).await.unwrap();
 }
 
-async fn raw(officer: &Desk, visitor: u32, kind: &str, fields: &Value) -> Asked {
+async fn raw(officer: &Desk, visitor: u32, kind: &str, fields: &Value) -> SmevRequest {
     let case = channel::accepted_case(officer, visitor).await.unwrap();
-    officer.call(channel::ask(&case, &format!("raw.{kind}"), fields.to_string().as_bytes())).await.unwrap();
-    Asked { case, number: 1 }
+    officer
+        .call(channel::outbound_request(&case, &format!("raw.{kind}"), fields.to_string().as_bytes()))
+        .await
+        .unwrap();
+    SmevRequest { case, number: 1 }
 }
 
 /// An XML signature over an element that is written as SMEV's transform would write it.
@@ -319,19 +327,23 @@ async fn files_and_large_answers_travel_both_ways_and_an_officer_signs() {
     rig.start_connector();
 
     // Inbound: the case's officers can read the attachments and the envelope in which they came.
-    for (visitor, way) in (1..).zip(["inline", "mtom", "ftp"]) {
-        rig.order(json!({"do": "attach", "way": way, "bytes": 100_000, "matching": mark(visitor)})).await;
+    for (visitor, transport) in (1..).zip(["inline", "mtom", "ftp"]) {
+        rig.order(json!({"do": "attach", "way": transport, "bytes": 100_000, "matching": marker(visitor)}))
+            .await;
         let (_, answer) = ended(&officer, &marked(&officer, visitor).await.0).await;
-        let [attachment] = &answer.attachments[..] else { panic!("{way}: {answer:?}") };
-        assert!(attachment.fault.is_empty() && !attachment.signed_by.is_empty(), "{way}: {attachment:?}");
+        let [attachment] = &answer.attachments[..] else { panic!("{transport}: {answer:?}") };
+        assert!(
+            attachment.fault.is_empty() && !attachment.signed_by.is_empty(),
+            "{transport}: {attachment:?}"
+        );
         let bytes = file(&officer, &attachment.file).await;
-        assert_eq!((bytes.len(), attachment.size), (100_000, 100_000), "{way}");
+        assert_eq!((bytes.len(), attachment.size), (100_000, 100_000), "{transport}");
         signer.verify_cms(&bytes, &BASE64_STANDARD.decode(&attachment.signature).unwrap()).await.unwrap();
         let held =
             officer.call(v1::GetFileRequest { id: attachment.file.clone(), ..Default::default() }).await;
-        assert_eq!(held.unwrap().goes_at, None, "{way}");
-        assert_eq!(answer.received.file.is_empty(), way == "ftp", "{way}");
-        if way != "ftp" {
+        assert_eq!(held.unwrap().goes_at, None, "{transport}");
+        assert_eq!(answer.received.file.is_empty(), transport == "ftp", "{transport}");
+        if transport != "ftp" {
             assert_eq!(file(&officer, &answer.received.file).await.len() as u64, answer.received.size);
         }
     }
@@ -449,7 +461,7 @@ async fn the_portal_learns_a_cases_progress_and_another_centres_result_reaches_i
     let progress = respond(json!({"do": "ask-progress", "number": number})).await;
     assert!(progress.contains(&number) && progress.contains("Заявление принято"), "{progress}");
     assert!(respond(json!({"do": "ask-progress", "number": "12345"})).await.contains("NO_DATA"));
-    figures(&admin, "two questions kept", |figures| (figures.letters, figures.parked) == (2, 0)).await;
+    wait_stats(&admin, "two questions kept", |figures| (figures.letters, figures.parked) == (2, 0)).await;
 
     // The acknowledgement fails, so the request is redelivered. The case gets it once, and SMEV gets one
     // response.

@@ -4,7 +4,7 @@ use super::servers::{Exim, Gateway, PASSWORD};
 use okno_e2e::{
     channel,
     cluster::{Cluster, sibling},
-    members::{Said, oknoctl},
+    members::{CtlOutput, oknoctl},
 };
 use std::{fs, path::PathBuf};
 
@@ -51,7 +51,7 @@ impl Region {
         region
     }
 
-    pub async fn load(&self, rules: &str, options: &[&str]) -> Said {
+    pub async fn load(&self, rules: &str, options: &[&str]) -> CtlOutput {
         let file = self.cluster.scratch().join("rules.toml").display().to_string();
         fs::write(&file, rules).expect("written");
         oknoctl(&self.cluster, &[&["notify", "load", &file], options].concat()).await
@@ -59,24 +59,24 @@ impl Region {
 }
 
 /// Writes a connector's file with its certificate and secret, and names it in a node's settings.
-fn connector(cluster: &Cluster, node: u64, way: &str, (example, own): (&str, &str)) {
+fn connector(cluster: &Cluster, node: u64, medium: &str, (example, own): (&str, &str)) {
     let folder = cluster.scratch();
-    let pair = channel::certificate(cluster, &format!("{way}-1"));
-    let tls = folder.join(format!("connector-{way}-1"));
+    let pair = channel::certificate(cluster, &format!("{medium}-1"));
+    let tls = folder.join(format!("connector-{medium}-1"));
     fs::create_dir(&tls).expect("a folder");
     let authority = &cluster.file.authorities["clients"].certificate;
     for (from, name) in [(authority, "ca.pem"), (&pair.certificate, "cert.pem"), (&pair.key, "key.pem")] {
         fs::copy(from, tls.join(name)).expect("copied");
     }
-    fs::write(folder.join(format!("{way}.secret")), PASSWORD).expect("written");
-    let text = fs::read_to_string(shipped(&format!("{way}.toml"))).expect("shipped");
+    fs::write(folder.join(format!("{medium}.secret")), PASSWORD).expect("written");
+    let text = fs::read_to_string(shipped(&format!("{medium}.toml"))).expect("shipped");
     assert!(text.contains(example), "{example}");
     let mut settings: toml::Table = text.replace(example, own).parse().expect("TOML");
     let endpoints: Vec<_> = cluster.file.nodes.iter().map(|node| node.clients.to_string()).collect();
     settings["okno"]["endpoints"] = endpoints.into();
     settings["okno"]["cluster"] = cluster.file.cluster.as_str().into();
-    let file = folder.join(format!("{way}.toml"));
+    let file = folder.join(format!("{medium}.toml"));
     fs::write(&file, settings.to_string()).expect("written");
     let command = [sibling("okno-notify"), "--config".into(), file];
-    cluster.add_connector(node, way, command.map(|word| word.display().to_string()).to_vec());
+    cluster.add_connector(node, medium, command.map(|word| word.display().to_string()).to_vec());
 }

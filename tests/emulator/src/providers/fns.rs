@@ -1,8 +1,8 @@
 //! The tax service's registers, EGRUL and EGRIP. A number with 9999 in it is not registered; one with 7777 has a long history.
 
 use crate::providers::{today, unknown};
-use crate::smev::message::Said;
-use crate::xml::{deep, escape};
+use crate::smev::message::Payload;
+use crate::xml::{deep_text, escape};
 use roxmltree::Node;
 
 /// Number of records in a long history, which makes the answer well over 64 KiB.
@@ -22,13 +22,13 @@ struct Register {
     numbers: [(&'static str, usize, &'static str); 2],
 }
 
-fn extract(request: Node<'_, '_>, register: &Register, body: impl Fn(&str, &str, &str) -> String) -> Said {
+fn extract(request: Node<'_, '_>, register: &Register, body: impl Fn(&str, &str, &str) -> String) -> Payload {
     let Register { root, types, record, numbers } = register;
-    let asked = numbers.map(|(name, length, _)| {
-        Some(deep(request, name))
+    let requested = numbers.map(|(name, length, _)| {
+        Some(deep_text(request, name))
             .filter(|number| number.len() == length && number.bytes().all(|b| b.is_ascii_digit()))
     });
-    let (Some(number), Some(id)) = (asked[0].or(asked[1]), request.attribute("ИдДок")) else {
+    let (Some(number), Some(id)) = (requested[0].or(requested[1]), request.attribute("ИдДок")) else {
         return unknown();
     };
     let records = (1..=if number.contains("7777") { LONG_HISTORY } else { 2 }).map(|n| {
@@ -45,17 +45,21 @@ fn extract(request: Node<'_, '_>, register: &Register, body: impl Fn(&str, &str,
     let inner = if number.contains("9999") {
         "<КодОбр>01</КодОбр>".to_owned()
     } else {
-        body(asked[0].unwrap_or(numbers[0].2), asked[1].unwrap_or(numbers[1].2), &records.collect::<String>())
+        body(
+            requested[0].unwrap_or(numbers[0].2),
+            requested[1].unwrap_or(numbers[1].2),
+            &records.collect::<String>(),
+        )
     };
     let namespace = escape(request.tag_name().namespace().unwrap_or_default());
-    Said::Data(format!(
+    Payload::Data(format!(
         "<{root} xmlns=\"{namespace}\" xmlns:t=\"{types}\" ИдДок=\"{}\">{inner}</{root}>",
         escape(id)
     ))
 }
 
 /// An extract from EGRUL.
-pub fn company(request: Node<'_, '_>) -> Said {
+pub fn company(request: Node<'_, '_>) -> Payload {
     let register = Register {
         root: "FNSVipULResponse",
         types: "urn://x-artefacts-fns/vipul-types/4.0.6",
@@ -84,7 +88,7 @@ pub fn company(request: Node<'_, '_>) -> Said {
 }
 
 /// An extract from EGRIP.
-pub fn trader(request: Node<'_, '_>) -> Said {
+pub fn trader(request: Node<'_, '_>) -> Payload {
     let register = Register {
         root: "FNSVipIPResponse",
         types: "urn://x-artefacts-fns/vipip-types/4.0.5",

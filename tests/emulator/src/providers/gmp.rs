@@ -1,8 +1,8 @@
 //! Emulates GIS GMP: charges, payments and their reconciliation. The next-to-last digit of a UIN determines
 //! the status of its charge.
 
-use crate::providers::{number_of, today};
-use crate::smev::message::Said;
+use crate::providers::{stable_hash, today};
+use crate::smev::message::Payload;
 use crate::xml::{self, all, escape};
 use jiff::civil::Date;
 use roxmltree::Node;
@@ -10,7 +10,7 @@ use roxmltree::Node;
 pub const VERSION: &str = "2.1.1";
 /// Default number of charges per payer. Their statuses cycle through unpaid, paid and annulled.
 pub const USUAL_CHARGES: u32 = 3;
-const ROUND: [char; 3] = ['0', PAID, ANNULLED];
+const STATUS_CYCLE: [char; 3] = ['0', PAID, ANNULLED];
 const PARTLY_PAID: char = '6';
 const PAID: char = '7';
 const ANNULLED: char = '8';
@@ -44,13 +44,13 @@ struct Charge {
 }
 
 impl Charge {
-    fn mark(&self) -> char {
+    fn status_digit(&self) -> char {
         self.uin.chars().rev().nth(1).unwrap_or(UNKNOWN)
     }
 
     /// Returns the purpose, the kopecks charged and the kopecks paid.
     fn sums(&self) -> (&'static str, u64, u64) {
-        match self.mark() {
+        match self.status_digit() {
             PARTLY_PAID => ("Учебная пошлина за регистрацию права", 400_000, 150_000),
             PAID => ("Учебная пошлина за выдачу паспорта", 30_000, 30_000),
             ANNULLED => ("Учебная пошлина, начисленная по ошибке", 50_000, 0),
@@ -59,7 +59,7 @@ impl Charge {
     }
 
     fn reconciled(&self) -> u8 {
-        match self.mark() {
+        match self.status_digit() {
             PAID => 1,
             PARTLY_PAID => 2,
             _ => 3,
@@ -67,12 +67,12 @@ impl Charge {
     }
 
     fn payment_id(&self) -> String {
-        format!("1019900001000001{}{:08}", self.day.strftime("%d%m%Y"), number_of(&self.uin) % 100_000_000)
+        format!("1019900001000001{}{:08}", self.day.strftime("%d%m%Y"), stable_hash(&self.uin) % 100_000_000)
     }
 
     fn charge(&self) -> Option<String> {
         let (Self { uin, payer, day }, (purpose, total, paid)) = (self, self.sums());
-        let meaning = match self.mark() {
+        let meaning = match self.status_digit() {
             ANNULLED => "<com:Meaning>3</com:Meaning><com:Reason>Начислено по ошибке</com:Reason>",
             _ => "<com:Meaning>1</com:Meaning>",
         };
@@ -124,17 +124,17 @@ fn charges(request: Node<'_, '_>, count: u32) -> Option<Vec<Charge>> {
         let (from, to) = from.zip(to).filter(|(from, to)| from <= to)?;
         day = day.clamp(from, to);
     }
-    let payer = xml::deep(request, "PayerIdentifier");
+    let payer = xml::deep_text(request, "PayerIdentifier");
     if payer.is_empty() {
         let uins: Vec<_> = all(request, "SupplierBillID").filter_map(|uin| uin.text()).collect();
         let good = (1..=PAGE_MAX).contains(&uins.len())
             && uins.iter().all(|uin| matches!(uin.chars().count(), 20 | 25));
         let charges = uins.into_iter().map(|uin| Charge { uin: escape(uin), payer: SOME_PAYER.into(), day });
-        return good.then(|| charges.filter(|charge| charge.mark() != UNKNOWN).collect());
+        return good.then(|| charges.filter(|charge| charge.status_digit() != UNKNOWN).collect());
     }
     let count = if payer.ends_with("9999") { 0 } else { count };
-    let charges = (0..count).zip(ROUND.into_iter().cycle()).map(|(n, mark)| {
-        let digits = format!("188{:011}{n:04}{mark}", number_of(payer) % 100_000_000_000);
+    let charges = (0..count).zip(STATUS_CYCLE.into_iter().cycle()).map(|(n, status_digit)| {
+        let digits = format!("188{:011}{n:04}{status_digit}", stable_hash(payer) % 100_000_000_000);
         Charge { uin: format!("{digits}{}", check_digit(&digits)), payer: escape(payer), day }
     });
     all(request, "PayerIdentifier")
@@ -143,7 +143,7 @@ fn charges(request: Node<'_, '_>, count: u32) -> Option<Vec<Charge>> {
 }
 
 /// Answers a GIS GMP request, with `count` charges per payer. Returns `None` for any other request.
-pub fn answer(request: Node<'_, '_>, count: u32) -> Option<Said> {
+pub fn answer(request: Node<'_, '_>, count: u32) -> Option<Payload> {
     let (name, item): (_, fn(&Charge) -> Option<String>) = match request.tag_name().name() {
         "ExportChargesRequest" => ("Charges", Charge::charge),
         "ExportPaymentsRequest" => ("Payments", Charge::payment),
@@ -152,10 +152,10 @@ pub fn answer(request: Node<'_, '_>, count: u32) -> Option<Said> {
     };
     let sender = request.attribute("senderIdentifier").unwrap_or_default();
     if sender.len() != 6 || !sender.bytes().all(|digit| digit.is_ascii_hexdigit()) {
-        return Some(Said::Status(21, "Получен запрос от незарегистрированного участника".into()));
+        return Some(Payload::Status(21, "Получен запрос от незарегистрированного участника".into()));
     }
     if !matches!(request.attribute("senderRole"), Some("15" | "19")) {
-        return Some(Said::Status(30, "У участника недостаточно прав".into()));
+        return Some(Payload::Status(30, "У участника недостаточно прав".into()));
     }
     let paging = |name, usual| match xml::child(request, "Paging") {
         Some(paging) => paging.attribute(name)?.parse::<usize>().ok().filter(|number| *number > 0),
@@ -167,15 +167,15 @@ pub fn answer(request: Node<'_, '_>, count: u32) -> Option<Said> {
         paging("pageLength", PAGE_MAX),
         request.attribute("Id"),
     ) else {
-        return Some(Said::Status(11, "Условия запроса неверны".into()));
+        return Some(Payload::Status(11, "Условия запроса неверны".into()));
     };
     let mut items = charges.iter().filter_map(item).skip((page - 1).saturating_mul(length));
-    let shown: String = items.by_ref().take(length).collect();
+    let page_xml: String = items.by_ref().take(length).collect();
     let spaces = [("com", "Common"), ("chg", "Charge"), ("org", "Organization"), ("pmnt", "Payment")]
         .map(|(prefix, part)| format!("xmlns:{prefix}=\"http://roskazna.ru/gisgmp/xsd/{part}/{VERSION}\""));
-    Some(Said::Data(format!(
+    Some(Payload::Data(format!(
         "<g:Export{name}Response xmlns:g=\"{}\" {} Id=\"R_{:x}\" RqId=\"{}\" recipientIdentifier=\"{sender}\" \
-         timestamp=\"{}\" hasMore=\"{}\">{shown}</g:Export{name}Response>",
+         timestamp=\"{}\" hasMore=\"{}\">{page_xml}</g:Export{name}Response>",
         escape(request.tag_name().namespace()?),
         spaces.join(" "),
         rand::random::<u64>(),
@@ -186,12 +186,14 @@ pub fn answer(request: Node<'_, '_>, count: u32) -> Option<Said> {
 }
 
 /// Replaces an answer about charges with an empty one that sets `needReRequest`. Other answers are unchanged.
-pub fn ask_again(said: Said) -> Said {
-    match &said {
-        Said::Data(xml) if xml.starts_with("<g:ExportChargesResponse") => {
+pub fn need_rerequest(payload: Payload) -> Payload {
+    match &payload {
+        Payload::Data(xml) if xml.starts_with("<g:ExportChargesResponse") => {
             let head = xml.split(" hasMore=").next().unwrap_or_default();
-            Said::Data(format!("{head} hasMore=\"false\" needReRequest=\"true\"></g:ExportChargesResponse>"))
+            Payload::Data(format!(
+                "{head} hasMore=\"false\" needReRequest=\"true\"></g:ExportChargesResponse>"
+            ))
         }
-        _ => said,
+        _ => payload,
     }
 }

@@ -4,14 +4,14 @@ pub mod fns;
 pub mod gmp;
 pub mod small;
 
-use crate::smev::message::Said;
+use crate::smev::message::Payload;
 use roxmltree::Node;
 
 /// The answer to a request's primary content. `None`: SMEV knows no such kind of data.
-pub fn answer(request: Node<'_, '_>, charges: u32) -> Option<Said> {
+pub fn answer(request: Node<'_, '_>, charges: u32) -> Option<Payload> {
     let namespace = request.tag_name().namespace()?;
     let (family, version) = namespace.rsplit_once('/')?;
-    let only = |known: &str, said| if version == known { said } else { unknown() };
+    let only = |known: &str, payload| if version == known { payload } else { unknown() };
     Some(match family {
         _ if family.starts_with("urn://roskazna.ru/gisgmp/xsd/services/export-") => {
             only(gmp::VERSION, gmp::answer(request, charges)?)
@@ -23,12 +23,12 @@ pub fn answer(request: Node<'_, '_>, charges: u32) -> Option<Said> {
 }
 
 /// Returns a provider's rejection of an unknown version or format.
-pub fn unknown() -> Said {
-    Said::Rejected("UNKNOWN_REQUEST_DESCRIPTION", "Запрос не распознан: другая версия или форма".into())
+pub fn unknown() -> Payload {
+    Payload::Rejected("UNKNOWN_REQUEST_DESCRIPTION", "Запрос не распознан: другая версия или форма".into())
 }
 
 /// Returns a stable hash of the text (FNV-1a).
-fn number_of(text: &str) -> u64 {
+fn stable_hash(text: &str) -> u64 {
     text.bytes()
         .fold(0xcbf2_9ce4_8422_2325, |sum, byte| (sum ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3))
 }

@@ -4,13 +4,13 @@
 //! Formats under `urn://okno/` substitute for those that are not public; their schemas are with the modules
 //! in `ops/modules`.
 
-use crate::providers::{number_of, unknown};
-use crate::smev::message::Said;
-use crate::xml::{all, child, deep, escape, text};
+use crate::providers::{stable_hash, unknown};
+use crate::smev::message::Payload;
+use crate::xml::{all, child, deep_text, escape, text};
 use roxmltree::Node;
 
 /// The answer to a request. `None`: no such kind of data.
-pub fn answer(request: Node<'_, '_>) -> Option<Said> {
+pub fn answer(request: Node<'_, '_>) -> Option<Payload> {
     let (namespace, root) = (request.tag_name().namespace()?, request.tag_name().name());
     let (family, version) = namespace.rsplit_once('/')?;
     let (known, inner) = match (family, root) {
@@ -31,7 +31,7 @@ pub fn answer(request: Node<'_, '_>) -> Option<Said> {
     let data = inner
         .filter(|_| version == known)
         .map(|inner| format!("<{root} xmlns=\"{namespace}\">{inner}</{root}>"));
-    Some(data.map_or_else(unknown, Said::Data))
+    Some(data.map_or_else(unknown, Payload::Data))
 }
 
 fn orders(request: Node<'_, '_>) -> Option<String> {
@@ -40,7 +40,7 @@ fn orders(request: Node<'_, '_>) -> Option<String> {
         .find(|verb| child(request, &format!("{verb}OrdersRequest")).is_some())?;
     let orders = all(request, "order").map(|order| {
         let number = escape(text(order, "orderNumber"));
-        let (status, message) = match deep(order, "status") {
+        let (status, message) = match deep_text(order, "status") {
             "" => (1, "Нет статуса"),
             _ if number.is_empty() => (1, "Нет номера заявления"),
             _ => (0, "Принято"),
@@ -56,7 +56,7 @@ fn orders(request: Node<'_, '_>) -> Option<String> {
 /// A document whose number ends in 9999 does not pass the check.
 fn account(request: Node<'_, '_>) -> Option<String> {
     let document = text(child(request, "doc")?, "number");
-    let person = number_of(&format!("{}{document}", text(request, "lastName"))) % 1_000_000_000;
+    let person = stable_hash(&format!("{}{document}", text(request, "lastName"))) % 1_000_000_000;
     Some(if document.ends_with("9999") {
         // The public schema puts an error's parts in its common namespace; our substitute has only one
         // namespace.
@@ -75,7 +75,7 @@ fn account(request: Node<'_, '_>) -> Option<String> {
 
 fn packet(request: Node<'_, '_>, item: &'static str) -> Option<String> {
     child(request, "vendor")?.attribute("id")?;
-    let id = number_of(all(request, item).next()?.attribute("foreign-id")?) % 1_000_000_000;
+    let id = stable_hash(all(request, item).next()?.attribute("foreign-id")?) % 1_000_000_000;
     Some(format!("<packet><id>{id}</id></packet>"))
 }
 

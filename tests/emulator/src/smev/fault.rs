@@ -4,7 +4,7 @@ use crate::smev::Version;
 use crate::xml::escape;
 
 /// The faults reported as `SignatureVerificationFault`.
-const OF_SIGNATURES: [&str; 6] = [
+const SIGNATURE_FAULTS: [&str; 6] = [
     "PoorSOAPEnvelopeFormat",
     "NoSignatureFound",
     "IncorrectSignatureTarget",
@@ -38,7 +38,7 @@ const OTHERS: [&str; 20] = [
 
 /// Every fault's name.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    OTHERS.into_iter().chain(OF_SIGNATURES)
+    OTHERS.into_iter().chain(SIGNATURE_FAULTS)
 }
 
 pub fn named(name: &str) -> Option<&'static str> {
@@ -59,7 +59,7 @@ impl Fault {
     /// Renders the `soap:Fault`. The text is prefixed with a code only where that code is publicly known.
     pub fn xml(&self, version: Version) -> String {
         let (name, why) = (self.name, escape(&self.why));
-        let of_signature = OF_SIGNATURES.contains(&name);
+        let of_signature = SIGNATURE_FAULTS.contains(&name);
         let code = match name {
             _ if of_signature => "SMEV-100: ",
             "InvalidMessageIdFormat" => "SMEV-300: ",

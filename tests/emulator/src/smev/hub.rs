@@ -1,9 +1,11 @@
 //! The emulated SMEV's state: queues, message ids, pending control commands and logs of received and
 //! delivered messages.
 
-use crate::control::{Lie, Manner, Operation, Order, Rules, Truth, Way, What};
+use crate::control::{
+    Action, AnswerMode, Directive, FileTransport, Forgery, GenuineAnswer, Operation, Rules,
+};
 use crate::smev::fault::Fault;
-use crate::smev::message::{File, Message, Said};
+use crate::smev::message::{File, Message, Payload};
 use crate::smev::queue::Queue;
 use crate::{ftp, providers, xml};
 use serde::Serialize;
@@ -39,7 +41,7 @@ pub struct Received {
 #[derive(Clone, Debug, Serialize)]
 pub struct ReceivedFile {
     pub name: String,
-    pub way: Way,
+    pub way: FileTransport,
     pub bytes: usize,
     pub sha256: String,
     pub signed: bool,
@@ -52,7 +54,7 @@ pub struct ReceivedFile {
 pub struct Delivered {
     pub id: String,
     pub original: String,
-    pub lie: Option<Lie>,
+    pub lie: Option<Forgery>,
     /// The `accepted` flag of the Ack; `None` until it is acknowledged.
     pub accepted: Option<bool>,
 }
@@ -90,11 +92,11 @@ pub struct Hub {
     ids_in_order: VecDeque<String>,
 }
 
-fn keep<T>(record: &mut VecDeque<T>, line: T) {
+fn push_bounded<T>(record: &mut VecDeque<T>, entry: T) {
     if record.len() >= RECORD_MAX {
         record.pop_front();
     }
-    record.push_back(line);
+    record.push_back(entry);
 }
 
 impl Hub {
@@ -104,25 +106,25 @@ impl Hub {
 
     /// Applies a control command or stores it as pending. If it queues a request to Okno, returns that
     /// request's id.
-    pub fn order(&mut self, order: Order, store: &ftp::Store) -> Result<Option<String>, String> {
+    pub fn order(&mut self, order: Directive, store: &ftp::Store) -> Result<Option<String>, String> {
         order.check()?;
         match &order.what {
-            What::Slow { ms } => self.slow = Duration::from_millis(*ms),
-            What::Redeliver { ms } => self.redeliver = Duration::from_millis(*ms),
-            What::Charges { count } => self.charges = *count,
-            What::Hold {} => self.holding = true,
-            What::Release {} => self.release(),
-            What::Behave {} => {
+            Action::Slow { ms } => self.slow = Duration::from_millis(*ms),
+            Action::Redeliver { ms } => self.redeliver = Duration::from_millis(*ms),
+            Action::Charges { count } => self.charges = *count,
+            Action::Hold {} => self.holding = true,
+            Action::Release {} => self.release(),
+            Action::Behave {} => {
                 (self.rules, self.slow) = Default::default();
                 self.charges = providers::gmp::USUAL_CHARGES;
                 self.release();
             }
-            What::Ask { xml } => return self.ask(xml, store).map(Some),
-            What::AskProgress { number } => {
-                return self.ask(&providers::small::progress(number), store).map(Some);
+            Action::Ask { xml } => return self.queue_request(xml, store).map(Some),
+            Action::AskProgress { number } => {
+                return self.queue_request(&providers::small::progress(number), store).map(Some);
             }
-            What::SendResult { number } => {
-                return self.ask(&providers::small::result(number), store).map(Some);
+            Action::SendResult { number } => {
+                return self.queue_request(&providers::small::result(number), store).map(Some);
             }
             _ => self.rules.add(order)?,
         }
@@ -134,19 +136,19 @@ impl Hub {
         self.held.drain(..).for_each(|message| self.answers.push(message));
     }
 
-    fn ask(&mut self, content: &str, store: &ftp::Store) -> Result<String, String> {
-        self.room().map_err(|fault| fault.why)?;
+    fn queue_request(&mut self, content: &str, store: &ftp::Store) -> Result<String, String> {
+        self.check_capacity().map_err(|fault| fault.why)?;
         let document = roxmltree::Document::parse(content).map_err(|error| format!("xml: {error}"))?;
         let root = document.root_element();
         let kind = (root.tag_name().namespace().unwrap_or_default().into(), root.tag_name().name().into());
-        let message = Message::new("", &kind, Said::Request(xml::transform(root)?));
+        let message = Message::new("", &kind, Payload::Request(xml::transform(root)?));
         let id = message.id.clone();
         self.post(message, content, store);
         Ok(id)
     }
 
-    fn room(&self) -> Result<(), Fault> {
-        let queues = [&self.answers, &self.requests].map(|queue| queue.waiting() + queue.out());
+    fn check_capacity(&self) -> Result<(), Fault> {
+        let queues = [&self.answers, &self.requests].map(|queue| queue.waiting() + queue.unacked());
         if queues[0] + queues[1] + self.held.len() + self.statuses.len() >= QUEUED_MAX {
             return Err(Fault::new("DestinationOverflow", "очередь переполнена"));
         }
@@ -154,93 +156,98 @@ impl Hub {
     }
 
     /// Accepts a message from Okno, rejecting a duplicate id.
-    pub fn take(&mut self, line: &Received) -> Result<(), Fault> {
-        if self.ids.contains(&line.id) {
+    pub fn accept(&mut self, entry: &Received) -> Result<(), Fault> {
+        if self.ids.contains(&entry.id) {
             return Err(Fault::new(
                 "MessageIsAlreadySent",
-                format!("сообщение {} было послано ранее", line.id),
+                format!("сообщение {} было послано ранее", entry.id),
             ));
         }
-        self.room()?;
-        self.ids.insert(line.id.clone());
-        self.ids_in_order.push_back(line.id.clone());
+        self.check_capacity()?;
+        self.ids.insert(entry.id.clone());
+        self.ids_in_order.push_back(entry.id.clone());
         if self.ids_in_order.len() > IDS_MAX
             && let Some(oldest) = self.ids_in_order.pop_front()
         {
             self.ids.remove(&oldest);
         }
-        match line.operation {
+        match entry.operation {
             Operation::SendResponse => self.counts.responses += 1,
             _ => self.counts.requests += 1,
         }
-        keep(&mut self.received, line.clone());
+        push_bounded(&mut self.received, entry.clone());
         Ok(())
     }
 
-    pub fn refused(&mut self, line: Received, fault: &Fault) {
+    pub fn refused(&mut self, entry: Received, fault: &Fault) {
         *self.counts.faults.entry(fault.name).or_default() += 1;
-        keep(&mut self.received, Received { fault: fault.name.into(), why: fault.why.clone(), ..line });
+        push_bounded(
+            &mut self.received,
+            Received { fault: fault.name.into(), why: fault.why.clone(), ..entry },
+        );
     }
 
     /// Queues a provider's answer to a request, or the scripted answer that replaces it.
-    pub fn answer(&mut self, request: &Received, said: Said, store: &ftp::Store) {
+    pub fn answer(&mut self, request: &Received, payload: Payload, store: &ftp::Store) {
         let kind = (request.namespace.clone(), request.root.clone());
-        let message = |said| Message::new(&request.id, &kind, said);
-        let by_smev = || Said::Smev("requestIsRejectedBySmev", "сообщение не соответствует схеме".into());
+        let message = |payload| Message::new(&request.id, &kind, payload);
+        let by_smev = || Payload::Smev("requestIsRejectedBySmev", "сообщение не соответствует схеме".into());
         let ordered = self.rules.take(&request.xml, |what| match what {
-            What::Answer { with, code } => Some((*with, *code)),
+            Action::Answer { with, code } => Some((*with, *code)),
             _ => None,
         });
-        let said = match ordered {
-            None => said,
-            Some((Manner::Silence, _)) => return,
-            Some((Manner::NoData, _)) => Said::Rejected("NO_DATA", "Сведения не найдены".into()),
-            Some((Manner::AccessDenied, _)) => {
-                Said::Rejected("ACCESS_DENIED", "Нет права на эти сведения".into())
+        let payload = match ordered {
+            None => payload,
+            Some((AnswerMode::Silence, _)) => return,
+            Some((AnswerMode::NoData, _)) => Payload::Rejected("NO_DATA", "Сведения не найдены".into()),
+            Some((AnswerMode::AccessDenied, _)) => {
+                Payload::Rejected("ACCESS_DENIED", "Нет права на эти сведения".into())
             }
-            Some((Manner::UnknownRequest, _)) => providers::unknown(),
-            Some((Manner::Failure, _)) => Said::Rejected("FAILURE", "Сбой у поставщика сведений".into()),
-            Some((Manner::RejectedBySmev, _)) => by_smev(),
-            Some((Manner::RejectedInStatusQueue, _)) => {
+            Some((AnswerMode::UnknownRequest, _)) => providers::unknown(),
+            Some((AnswerMode::Failure, _)) => {
+                Payload::Rejected("FAILURE", "Сбой у поставщика сведений".into())
+            }
+            Some((AnswerMode::RejectedBySmev, _)) => by_smev(),
+            Some((AnswerMode::RejectedInStatusQueue, _)) => {
                 return self.statuses.push_back(message(by_smev()).into());
             }
-            Some((Manner::Status, code)) => Said::Status(code, format!("Статус поставщика {code}")),
-            Some((Manner::Interim, code)) => {
-                self.answers.push(message(Said::Smev("requestIsAcceptedBySmev", String::new())).into());
-                self.answers.push(message(Said::Status(code, "Запрос принят в обработку".into())).into());
-                said
+            Some((AnswerMode::Status, code)) => Payload::Status(code, format!("Статус поставщика {code}")),
+            Some((AnswerMode::Interim, code)) => {
+                self.answers.push(message(Payload::Smev("requestIsAcceptedBySmev", String::new())).into());
+                self.answers.push(message(Payload::Status(code, "Запрос принят в обработку".into())).into());
+                payload
             }
-            Some((Manner::AskAgain, _)) => providers::gmp::ask_again(said),
+            Some((AnswerMode::AskAgain, _)) => providers::gmp::need_rerequest(payload),
         };
-        self.post(message(said), &request.xml, store);
+        self.post(message(payload), &request.xml, store);
     }
 
     fn post(&mut self, mut message: Message, about: &str, store: &ftp::Store) {
-        let request = matches!(message.said, Said::Request(_));
-        if request || matches!(message.said, Said::Data(_)) {
+        let request = matches!(message.payload, Payload::Request(_));
+        if request || matches!(message.payload, Payload::Data(_)) {
             message.file = self
                 .rules
                 .take(about, |what| match what {
-                    What::Attach { way, bytes } => Some((*way, *bytes)),
+                    Action::Attach { way, bytes } => Some((*way, *bytes)),
                     _ => None,
                 })
                 .map(|(way, bytes)| File::made_up(way, bytes));
         }
-        if let Some(file) = message.file.as_ref().filter(|file| file.way == Way::Ftp) {
+        if let Some(file) = message.file.as_ref().filter(|file| file.way == FileTransport::Ftp) {
             store.put(&format!("{}/{}", file.uuid, File::NAME), file.bytes.clone());
         }
         message.repeats =
-            self.rules.take(about, |what| matches!(what, What::Repeat {}).then_some(())).is_some();
+            self.rules.take(about, |what| matches!(what, Action::Repeat {}).then_some(())).is_some();
         let lie = self.rules.take(about, |what| match what {
-            What::Lie { lie, truth } => Some((*lie, *truth)),
+            Action::Lie { lie, truth } => Some((*lie, *truth)),
             _ => None,
         });
-        let false_one = lie.map(|(lie, _)| (message.falsified(lie), false));
-        let true_one = match lie {
-            Some((_, Truth::Never)) => None,
-            _ => Some((message, matches!(lie, Some((_, Truth::Held))))),
+        let forged = lie.map(|(lie, _)| (message.falsified(lie), false));
+        let genuine = match lie {
+            Some((_, GenuineAnswer::Never)) => None,
+            _ => Some((message, matches!(lie, Some((_, GenuineAnswer::Held))))),
         };
-        for (message, held) in false_one.into_iter().chain(true_one) {
+        for (message, held) in forged.into_iter().chain(genuine) {
             match (request, held || self.holding) {
                 (true, _) => self.requests.push(message.into()),
                 (false, true) => self.held.push(message.into()),
@@ -261,7 +268,7 @@ impl Hub {
         };
         self.counts.delivered += 1;
         let (id, original) = (message.id.clone(), message.original.clone());
-        keep(&mut self.delivered, Delivered { id, original, lie: message.lie, accepted: None });
+        push_bounded(&mut self.delivered, Delivered { id, original, lie: message.lie, accepted: None });
         Some(message)
     }
 
@@ -278,19 +285,20 @@ impl Hub {
             Fault::new("TargetMessageIsNotFound", format!("сообщение {id} не ждёт подтверждения"))
         })?;
         *if accepted { &mut self.counts.accepted } else { &mut self.counts.rejected } += 1;
-        if let Some(line) = self.delivered.iter_mut().rfind(|line| line.id == id) {
-            line.accepted = Some(accepted);
+        if let Some(entry) = self.delivered.iter_mut().rfind(|entry| entry.id == id) {
+            entry.accepted = Some(accepted);
         }
         Ok(())
     }
 
     /// Returns the counters and the current queue lengths.
-    pub fn figures(&self) -> serde_json::Value {
-        let mut figures = serde_json::json!(self.counts);
-        figures["waiting"] = (self.answers.waiting() + self.requests.waiting() + self.statuses.len()).into();
-        figures["unacknowledged"] = (self.answers.out() + self.requests.out()).into();
-        figures["held"] = self.held.len().into();
-        figures["orders"] = self.rules.waiting().into();
-        figures
+    pub fn statistics(&self) -> serde_json::Value {
+        let mut statistics = serde_json::json!(self.counts);
+        statistics["waiting"] =
+            (self.answers.waiting() + self.requests.waiting() + self.statuses.len()).into();
+        statistics["unacknowledged"] = (self.answers.unacked() + self.requests.unacked()).into();
+        statistics["held"] = self.held.len().into();
+        statistics["orders"] = self.rules.waiting().into();
+        statistics
     }
 }

@@ -1,6 +1,6 @@
 //! A queued message and the signed envelope in which it is delivered, either genuine or forged.
 
-use crate::control::{Lie, Way};
+use crate::control::{FileTransport, Forgery};
 use crate::gost::{self, Keys};
 use crate::smev::{Reply, Version, mtom};
 use crate::xml::{escape, now};
@@ -32,7 +32,7 @@ pub fn made_at(id: &str) -> Option<jiff::Timestamp> {
 
 /// The content of a message.
 #[derive(Clone, Debug)]
-pub enum Said {
+pub enum Payload {
     /// Primary content of an answer.
     Data(String),
     Rejected(&'static str, String),
@@ -46,7 +46,7 @@ pub enum Said {
 /// A file that goes with a message.
 #[derive(Clone, Debug)]
 pub struct File {
-    pub way: Way,
+    pub way: FileTransport,
     /// The name of the file's folder in the file store, which is also the folder's password.
     pub uuid: String,
     pub bytes: Arc<Vec<u8>>,
@@ -56,7 +56,7 @@ impl File {
     pub const NAME: &str = "attachment.txt";
 
     /// Generates a file of repeated digits 0 to 9, so that the recipient can check that it is intact.
-    pub fn made_up(way: Way, length: usize) -> Self {
+    pub fn made_up(way: FileTransport, length: usize) -> Self {
         let mut bytes = b"0123456789".repeat(length.div_ceil(10));
         bytes.truncate(length);
         Self { way, uuid: new_id(), bytes: Arc::new(bytes) }
@@ -71,37 +71,37 @@ pub struct Message {
     /// Namespace and name of the request's root element.
     pub kind: (String, String),
     pub sent: String,
-    pub said: Said,
-    pub lie: Option<Lie>,
+    pub payload: Payload,
+    pub lie: Option<Forgery>,
     pub file: Option<File>,
     /// The message is redelivered once after being acknowledged.
     pub repeats: bool,
 }
 
 impl Message {
-    pub fn new(original: &str, kind: &(String, String), said: Said) -> Self {
+    pub fn new(original: &str, kind: &(String, String), payload: Payload) -> Self {
         let (original, kind) = (original.to_owned(), kind.clone());
-        Self { id: new_id(), original, kind, sent: now(), said, lie: None, file: None, repeats: false }
+        Self { id: new_id(), original, kind, sent: now(), payload, lie: None, file: None, repeats: false }
     }
 
     /// Returns the extra time allowed for acknowledging a large message: one second per 2 MB.
-    pub fn patience(&self) -> Duration {
+    pub fn ack_grace(&self) -> Duration {
         let file = self.file.as_ref().map_or(0, |file| file.bytes.len());
-        let bytes = if self.lie == Some(Lie::Huge) { HUGE_BYTES } else { file };
+        let bytes = if self.lie == Some(Forgery::Huge) { HUGE_BYTES } else { file };
         Duration::from_millis(bytes as u64 / 2_000)
     }
 
     /// Returns the value that a response to this request must give as `To`.
     pub fn reply_to(id: &str) -> String {
-        gost::base(format!("{{\"mid\":\"{id}\"}}").as_bytes())
+        gost::encode_base64(format!("{{\"mid\":\"{id}\"}}").as_bytes())
     }
 
     /// Returns a forged copy with a new id.
-    pub fn falsified(&self, lie: Lie) -> Self {
+    pub fn falsified(&self, lie: Forgery) -> Self {
         let mut copy = Self { id: new_id(), lie: Some(lie), repeats: false, ..self.clone() };
-        match (lie, &mut copy.said) {
-            (Lie::Unasked, _) => copy.original = new_id(),
-            (Lie::UnknownVersion, Said::Data(xml) | Said::Request(xml)) => {
+        match (lie, &mut copy.payload) {
+            (Forgery::Unasked, _) => copy.original = new_id(),
+            (Forgery::UnknownVersion, Payload::Data(xml) | Payload::Request(xml)) => {
                 let version = self.kind.0.rsplit('/').next().unwrap_or_default();
                 *xml = xml.replace(&format!("/{version}\""), "/99.0.0\"");
             }
@@ -126,36 +126,36 @@ impl Message {
     }
 
     fn content(&self, keys: &Keys) -> anyhow::Result<String> {
-        Ok(match &self.said {
-            Said::Data(xml) | Said::Request(xml) => {
+        Ok(match &self.payload {
+            Payload::Data(xml) | Payload::Request(xml) => {
                 format!("<b:MessagePrimaryContent>{xml}</b:MessagePrimaryContent>{}", self.file_header(keys)?)
             }
-            Said::Rejected(code, why) => format!(
+            Payload::Rejected(code, why) => format!(
                 "<RequestRejected><RejectionReasonCode>{code}</RejectionReasonCode>\
                  <RejectionReasonDescription>{}</RejectionReasonDescription></RequestRejected>",
                 escape(why)
             ),
-            Said::Status(code, why) => format!(
+            Payload::Status(code, why) => format!(
                 "<RequestStatus><StatusCode>{code}</StatusCode><StatusDescription>{}</StatusDescription></RequestStatus>",
                 escape(why)
             ),
-            Said::Smev(category, fault) => self.status(category, fault),
+            Payload::Smev(category, fault) => self.status(category, fault),
         })
     }
 
     fn file_header(&self, keys: &Keys) -> anyhow::Result<String> {
         let Some(file) = &self.file else { return Ok(String::new()) };
-        let signature = gost::base(&keys.provider.sign_detached(&file.bytes)?);
+        let signature = gost::encode_base64(&keys.provider.sign_detached(&file.bytes)?);
         let tail =
             format!("<b:MimeType>text/plain</b:MimeType><b:SignaturePKCS7>{signature}</b:SignaturePKCS7>");
         Ok(match file.way {
-            Way::Ftp => format!(
+            FileTransport::Ftp => format!(
                 "<b:RefAttachmentHeaderList><b:RefAttachmentHeader><b:uuid>{}</b:uuid><b:Hash>{}</b:Hash>{tail}\
                  </b:RefAttachmentHeader></b:RefAttachmentHeaderList>",
                 file.uuid,
-                gost::base(&gost::digest(&file.bytes)?),
+                gost::encode_base64(&gost::digest(&file.bytes)?),
             ),
-            Way::Inline | Way::Mtom => format!(
+            FileTransport::Inline | FileTransport::Mtom => format!(
                 "<b:AttachmentHeaderList><b:AttachmentHeader><b:contentId>{}</b:contentId>{tail}\
                  </b:AttachmentHeader></b:AttachmentHeaderList>",
                 File::NAME
@@ -167,7 +167,7 @@ impl Message {
     fn signed_part(&self, version: Version, keys: &Keys) -> anyhow::Result<String> {
         let Self { id, original, sent, .. } = self;
         let (spaces, content) = (version.declarations(), self.content(keys)?);
-        let request = matches!(self.said, Said::Request(_));
+        let request = matches!(self.payload, Payload::Request(_));
         let data = if request {
             format!(
                 "<SenderProvidedRequestData {spaces} Id=\"SIGNED_BY_CONSUMER\"><MessageID>{id}</MessageID>{content}\
@@ -180,14 +180,14 @@ impl Message {
                 Self::reply_to(original)
             )
         };
-        let sender = match self.said {
-            Said::Smev(..) => String::new(),
+        let sender = match self.payload {
+            Payload::Smev(..) => String::new(),
             _ => format!(
                 "<SenderInformationSystemSignature>{}</SenderInformationSystemSignature>",
                 dsig::sign(&data, &keys.provider)?
             ),
         };
-        let stored = self.file.as_ref().filter(|file| file.way == Way::Ftp).map(|File { uuid, .. }| {
+        let stored = self.file.as_ref().filter(|file| file.way == FileTransport::Ftp).map(|File { uuid, .. }| {
             format!(
                 "<b:FSAttachmentsList><b:FSAttachment><b:uuid>{uuid}</b:uuid><b:UserName>{}</b:UserName>\
                  <b:Password>{uuid}</b:Password><b:FileName>/{}</b:FileName></b:FSAttachment></b:FSAttachmentsList>",
@@ -235,45 +235,45 @@ impl Message {
     pub fn deliver(&self, version: Version, keys: &Keys, entity: &str) -> anyhow::Result<Reply> {
         let honest = self.signed_part(version, keys)?;
         let key = match self.lie {
-            Some(Lie::ForeignCertificate) => &keys.foreign,
-            Some(Lie::ExpiredCertificate) => &keys.expired,
-            Some(Lie::RevokedCertificate) => &keys.withdrawn,
-            Some(Lie::OtherSigner) => &keys.provider,
+            Some(Forgery::ForeignCertificate) => &keys.foreign,
+            Some(Forgery::ExpiredCertificate) => &keys.expired,
+            Some(Forgery::RevokedCertificate) => &keys.withdrawn,
+            Some(Forgery::OtherSigner) => &keys.provider,
             _ => &keys.smev,
         };
         let decoy = "<d:Decoy xmlns:d=\"urn:okno:emulator\" Id=\"DECOY\">1</d:Decoy>";
         let (header, signed) = match self.lie {
-            Some(Lie::WrongElement) => (format!("<soap:Header>{decoy}</soap:Header>"), decoy),
-            Some(Lie::Wrapped) => (format!("<soap:Header>{honest}</soap:Header>"), honest.as_str()),
+            Some(Forgery::WrongElement) => (format!("<soap:Header>{decoy}</soap:Header>"), decoy),
+            Some(Forgery::Wrapped) => (format!("<soap:Header>{honest}</soap:Header>"), honest.as_str()),
             _ => (String::new(), honest.as_str()),
         };
         let signature = match self.lie {
-            Some(Lie::Unsigned) => String::new(),
+            Some(Forgery::Unsigned) => String::new(),
             _ => format!("<SMEVSignature>{}</SMEVSignature>", dsig::sign(signed, key)?),
         };
-        let (doctype, shown) = match self.lie {
-            Some(Lie::ChangedBody | Lie::WrongElement | Lie::Wrapped) => {
-                (String::new(), change(&honest, FORGED))
+        let (doctype, delivered) = match self.lie {
+            Some(Forgery::ChangedBody | Forgery::WrongElement | Forgery::Wrapped) => {
+                (String::new(), tamper(&honest, FORGED))
             }
-            Some(Lie::XmlBomb) => (bomb(), change(&honest, "&e9;")),
-            Some(Lie::ExternalEntity) => (
+            Some(Forgery::XmlBomb) => (bomb(), tamper(&honest, "&e9;")),
+            Some(Forgery::ExternalEntity) => (
                 format!("<!DOCTYPE soap:Envelope [<!ENTITY e SYSTEM \"{entity}\">]>"),
-                change(&honest, "&e;"),
+                tamper(&honest, "&e;"),
             ),
             // Whitespace between elements is not signed, so the signature stays valid and 50 MB are cheap to
             // generate.
-            Some(Lie::Huge) => {
+            Some(Forgery::Huge) => {
                 let (head, tail) = honest.split_at(honest.rfind("</").unwrap_or(0));
                 (String::new(), [head, &" ".repeat(HUGE_BYTES), tail].concat())
             }
             _ => (String::new(), honest),
         };
-        let carried = self.file.as_ref().filter(|file| file.way != Way::Ftp).map(|file| {
+        let attachments = self.file.as_ref().filter(|file| file.way != FileTransport::Ftp).map(|file| {
             let content = match file.way {
-                Way::Mtom => "<xop:Include xmlns:xop=\"http://www.w3.org/2004/08/xop/include\" \
+                FileTransport::Mtom => "<xop:Include xmlns:xop=\"http://www.w3.org/2004/08/xop/include\" \
                               href=\"cid:file%40emulator\"/>"
                     .to_owned(),
-                _ => gost::base(&file.bytes),
+                _ => gost::encode_base64(&file.bytes),
             };
             format!(
                 "<b:AttachmentContentList><b:AttachmentContent><b:Id>{}</b:Id><b:Content>{content}</b:Content>\
@@ -281,15 +281,15 @@ impl Message {
                 File::NAME
             )
         });
-        let word = if matches!(self.said, Said::Request(_)) { "Request" } else { "Response" };
+        let word = if matches!(self.payload, Payload::Request(_)) { "Request" } else { "Response" };
         let body = format!(
-            "<Get{word}Response {}><{word}Message>{shown}{}{signature}</{word}Message></Get{word}Response>",
+            "<Get{word}Response {}><{word}Message>{delivered}{}{signature}</{word}Message></Get{word}Response>",
             version.declarations(),
-            carried.unwrap_or_default(),
+            attachments.unwrap_or_default(),
         );
         let envelope = doctype + &Reply::envelope(&header, &body);
         Ok(match &self.file {
-            Some(file) if file.way == Way::Mtom => {
+            Some(file) if file.way == FileTransport::Mtom => {
                 let (content_type, body) = mtom::join(&envelope, "file@emulator", &file.bytes);
                 Reply { fault: false, content_type, body }
             }
@@ -299,7 +299,7 @@ impl Message {
 }
 
 /// Inserts `word` where an officer would see it, keeping the message well-formed.
-fn change(signed: &str, word: &str) -> String {
+fn tamper(signed: &str, word: &str) -> String {
     let places = [" purpose=\"", " НаимЮЛПолн=\"", " Фамилия=\"", "<HumanReadableName>"];
     let place = places.into_iter().find(|place| signed.contains(place)).unwrap_or_default();
     signed.replacen(place, &format!("{place}{word} "), 1)

@@ -9,14 +9,14 @@ pub mod mtom;
 mod queue;
 pub mod schemas;
 
-use crate::control::{Loss, Operation, What};
-use crate::gost::{self, Certificate, Standing};
+use crate::control::{Action, Loss, Operation};
+use crate::gost::{self, CertStatus, Certificate};
 use crate::server::Emulator;
 use crate::xml::{self, child, text};
 use crate::{dsig, providers};
 use fault::Fault;
 use hub::Received;
-use message::Said;
+use message::Payload;
 use roxmltree::{Document, Node};
 
 const SOAP: &str = "http://schemas.xmlsoap.org/soap/envelope/";
@@ -79,15 +79,15 @@ impl Reply {
 
 /// Serves one call. `None`: the connection is to break.
 pub fn serve(emulator: &Emulator, action: &str, content_type: &str, body: &[u8]) -> Option<Reply> {
-    let mut call = Call { emulator, version: Version::NEWEST, line: Received::default(), loss: None };
+    let mut call = Call { emulator, version: Version::NEWEST, record: Received::default(), loss: None };
     let outcome = call.serve(action, content_type, body);
     if call.loss.is_some() {
         emulator.hub.lock().counts.lost += 1;
         return None;
     }
     Some(outcome.unwrap_or_else(|fault| {
-        tracing::info!(operation = ?call.line.operation, id = call.line.id, fault.name, fault.why, "refused");
-        emulator.hub.lock().refused(call.line, &fault);
+        tracing::info!(operation = ?call.record.operation, id = call.record.id, fault.name, fault.why, "refused");
+        emulator.hub.lock().refused(call.record, &fault);
         Reply { fault: true, ..Reply::soap(&fault.xml(call.version)) }
     }))
 }
@@ -95,11 +95,11 @@ pub fn serve(emulator: &Emulator, action: &str, content_type: &str, body: &[u8])
 struct Call<'a> {
     emulator: &'a Emulator,
     version: Version,
-    line: Received,
+    record: Received,
     loss: Option<Loss>,
 }
 
-fn poor(why: impl Into<String>) -> Fault {
+fn bad_envelope(why: impl Into<String>) -> Fault {
     Fault::new("PoorSOAPEnvelopeFormat", why)
 }
 
@@ -107,7 +107,7 @@ fn invalid(why: impl Into<String>) -> Fault {
     Fault::new("InvalidContent", why)
 }
 
-fn fresh(id: &str) -> Result<(), Fault> {
+fn check_id(id: &str) -> Result<(), Fault> {
     let made = message::made_at(id)
         .ok_or_else(|| Fault::new("InvalidMessageIdFormat", "нужен UUID версии 1, строчными"))?;
     if (-ID_AHEAD_MAX_S..ID_AGE_MAX_S).contains(&(jiff::Timestamp::now().as_second() - made.as_second())) {
@@ -118,14 +118,16 @@ fn fresh(id: &str) -> Result<(), Fault> {
 
 impl Call<'_> {
     fn serve(&mut self, action: &str, content_type: &str, body: &[u8]) -> Result<Reply, Fault> {
-        let parts = mtom::split(content_type, body).ok_or_else(|| poor("MIME не читается"))?;
-        let source = std::str::from_utf8(parts.envelope).map_err(|_| poor("не UTF-8"))?;
-        let document = Document::parse(source).map_err(|error| poor(error.to_string()))?;
+        let parts = mtom::split(content_type, body).ok_or_else(|| bad_envelope("MIME не читается"))?;
+        let source = std::str::from_utf8(parts.envelope).map_err(|_| bad_envelope("не UTF-8"))?;
+        let document = Document::parse(source).map_err(|error| bad_envelope(error.to_string()))?;
         let envelope = Some(document.root_element()).filter(|root| root.has_tag_name((SOAP, "Envelope")));
         let body = envelope.and_then(|root| root.children().find(|node| node.has_tag_name((SOAP, "Body"))));
-        let call = body.and_then(|body| body.first_element_child()).ok_or_else(|| poor("нет soap:Body"))?;
+        let call =
+            body.and_then(|body| body.first_element_child()).ok_or_else(|| bad_envelope("нет soap:Body"))?;
         let namespace = call.tag_name().namespace().unwrap_or_default();
-        self.version = Version::of(namespace).ok_or_else(|| poor(format!("неизвестно: {namespace}")))?;
+        self.version =
+            Version::of(namespace).ok_or_else(|| bad_envelope(format!("неизвестно: {namespace}")))?;
         let (operation, part, signed) = match call.tag_name().name() {
             "SendRequestRequest" => (Operation::SendRequest, "", "SenderProvidedRequestData"),
             "SendResponseRequest" => (Operation::SendResponse, "", "SenderProvidedResponseData"),
@@ -133,32 +135,32 @@ impl Call<'_> {
             "GetRequestRequest" => (Operation::GetRequest, "basic/", "MessageTypeSelector"),
             "AckRequest" => (Operation::Ack, "basic/", "AckTargetMessage"),
             "GetStatusRequest" if self.version.0 != "1.1" => (Operation::GetStatus, "basic/", "Timestamp"),
-            other => return Err(poor(format!("нет операции {other}"))),
+            other => return Err(bad_envelope(format!("нет операции {other}"))),
         };
-        self.line.operation = operation;
+        self.record.operation = operation;
         if action.trim_matches('"') != format!("urn:{operation:?}") {
-            return Err(poor(format!("SOAPAction должен быть urn:{operation:?}")));
+            return Err(bad_envelope(format!("SOAPAction должен быть urn:{operation:?}")));
         }
         let data = call.first_element_child();
         let data = data.filter(|data| data.has_tag_name((self.version.namespace(part).as_str(), signed)));
         let data = data.ok_or_else(|| invalid(format!("первым должен стоять {signed}")))?;
-        self.line.id = text(data, "MessageID").chars().take(64).collect();
+        self.record.id = text(data, "MessageID").chars().take(64).collect();
         self.caller(call, data)?;
-        self.ordered(source)?;
+        self.inject_fault(source)?;
         if matches!(operation, Operation::SendRequest | Operation::SendResponse) {
-            fresh(&self.line.id)?;
+            check_id(&self.record.id)?;
         }
         if parts.files.is_empty()
-            && let Some(objection) = self.emulator.schemas.objection(call)
+            && let Some(objection) = self.emulator.schemas.first_error(call)
         {
             return Err(invalid(objection));
         }
         match operation {
             Operation::SendRequest | Operation::SendResponse => self.send(call, data, &parts),
             Operation::Ack => {
-                self.line.id = data.text().unwrap_or_default().trim().chars().take(64).collect();
+                self.record.id = data.text().unwrap_or_default().trim().chars().take(64).collect();
                 let accepted = !matches!(data.attribute("accepted"), Some("false" | "0"));
-                self.emulator.hub.lock().acknowledge(&self.line.id, accepted)?;
+                self.emulator.hub.lock().acknowledge(&self.record.id, accepted)?;
                 Ok(Reply::soap(&format!("<AckResponse {}/>", self.version.declarations())))
             }
             _ => self.get(data),
@@ -166,11 +168,11 @@ impl Call<'_> {
     }
 
     /// Applies any scripted loss or fault to this call.
-    fn ordered(&mut self, source: &str) -> Result<(), Fault> {
-        let operation = self.line.operation;
+    fn inject_fault(&mut self, source: &str) -> Result<(), Fault> {
+        let operation = self.record.operation;
         let order = self.emulator.hub.lock().rules.take(source, |what| match what {
-            What::Lose { what, on } if *on == operation => Some(Ok(*what)),
-            What::Fault { fault, on } if *on == operation => fault::named(fault).map(Err),
+            Action::Lose { what, on } if *on == operation => Some(Ok(*what)),
+            Action::Fault { fault, on } if *on == operation => fault::named(fault).map(Err),
             _ => None,
         });
         self.loss = order.and_then(Result::ok);
@@ -187,11 +189,11 @@ impl Call<'_> {
         let keys = &self.emulator.keys;
         let other =
             dsig::verify(holder, of, Some(&keys.system)).map_err(|flaw| Fault::new(flaw.name, flaw.why))?;
-        match keys.standing(other.as_ref().unwrap_or(&keys.system)) {
-            Standing::Good => Ok(other),
-            Standing::Expired => Err(Fault::new("CertificateIsExpired", "срок сертификата истёк")),
-            Standing::Revoked => Err(Fault::new("CertificateIsNotFound", "сертификат отозван")),
-            Standing::Foreign => {
+        match keys.status(other.as_ref().unwrap_or(&keys.system)) {
+            CertStatus::Good => Ok(other),
+            CertStatus::Expired => Err(Fault::new("CertificateIsExpired", "срок сертификата истёк")),
+            CertStatus::Revoked => Err(Fault::new("CertificateIsNotFound", "сертификат отозван")),
+            CertStatus::Foreign => {
                 Err(Fault::new("CertificateIsNotFound", "сертификат выдан неизвестным центром"))
             }
         }
@@ -207,7 +209,7 @@ impl Call<'_> {
     }
 
     fn get(&self, selector: Node<'_, '_>) -> Result<Reply, Fault> {
-        let (operation, emulator) = (self.line.operation, self.emulator);
+        let (operation, emulator) = (self.record.operation, self.emulator);
         let time = match operation {
             Operation::GetStatus => selector.text().unwrap_or_default(),
             _ => text(selector, "Timestamp"),
@@ -225,7 +227,7 @@ impl Call<'_> {
     }
 
     /// Checks the names, namespaces and order of a signed part's children, which needs no schemas.
-    fn in_order(&self, data: Node<'_, '_>, order: &str) -> Result<(), Fault> {
+    fn check_order(&self, data: Node<'_, '_>, order: &str) -> Result<(), Fault> {
         let basic = self.version.namespace("basic/");
         let mut rest = order.split(' ').peekable();
         for element in data.children().filter(Node::is_element) {
@@ -247,8 +249,8 @@ impl Call<'_> {
         parts: &mtom::Parts<'_>,
     ) -> Result<Reply, Fault> {
         let emulator = self.emulator;
-        let request = self.line.operation == Operation::SendRequest;
-        self.in_order(data, if request { OF_REQUEST } else { OF_RESPONSE })?;
+        let request = self.record.operation == Operation::SendRequest;
+        self.check_order(data, if request { OF_REQUEST } else { OF_RESPONSE })?;
         let now = jiff::Timestamp::now();
         if text(data, "EOL").parse::<jiff::Timestamp>().is_ok_and(|end| end < now) {
             return Err(Fault::new("EndOfLifeReached", "срок жизни сообщения истёк"));
@@ -258,19 +260,19 @@ impl Call<'_> {
         let content = primary.or_else(instead).ok_or_else(|| invalid("нет содержимого"))?;
         if let Some(holder) = child(data, "PersonalSignature") {
             self.signer(Some(holder), content)?;
-            self.line.personal_signature = true;
+            self.record.personal_signature = true;
         }
-        self.line.namespace = content.tag_name().namespace().unwrap_or_default().into();
-        self.line.root = content.tag_name().name().into();
-        self.line.xml = xml::transform(content).map_err(invalid)?;
-        self.line.xml.truncate(self.line.xml.floor_char_boundary(RECORDED_XML_MAX));
-        self.line.test = child(data, "TestMessage").is_some();
-        self.line.files = files::check(emulator, call, data, parts)?;
-        let objection = primary.and_then(|primary| emulator.schemas.objection(primary));
+        self.record.namespace = content.tag_name().namespace().unwrap_or_default().into();
+        self.record.root = content.tag_name().name().into();
+        self.record.xml = xml::transform(content).map_err(invalid)?;
+        self.record.xml.truncate(self.record.xml.floor_char_boundary(RECORDED_XML_MAX));
+        self.record.test = child(data, "TestMessage").is_some();
+        self.record.files = files::check(emulator, call, data, parts)?;
+        let objection = primary.and_then(|primary| emulator.schemas.first_error(primary));
         if request {
             let charges = emulator.hub.lock().charges;
-            let said = match objection {
-                Some(objection) => Said::Smev("requestIsRejectedBySmev", objection),
+            let payload = match objection {
+                Some(objection) => Payload::Smev("requestIsRejectedBySmev", objection),
                 None => providers::answer(content, charges).ok_or_else(|| {
                     Fault::new(
                         "BusinessDataTypeIsNotSupported",
@@ -279,24 +281,24 @@ impl Call<'_> {
                 })?,
             };
             let mut hub = emulator.hub.lock();
-            hub.take(&self.line)?;
-            hub.answer(&self.line, said, &emulator.store);
+            hub.accept(&self.record)?;
+            hub.answer(&self.record, payload, &emulator.store);
         } else {
             objection.map_or(Ok(()), |objection| Err(invalid(objection)))?;
-            let to = gost::unbase(text(data, "To")).unwrap_or_default();
+            let to = gost::decode_base64(text(data, "To")).unwrap_or_default();
             let to: serde_json::Value = serde_json::from_slice(&to).unwrap_or_default();
-            let asked = to["mid"]
+            let request_id = to["mid"]
                 .as_str()
                 .ok_or_else(|| Fault::new("RecipientIsNotFound", "To — не ReplyTo запроса"))?;
-            self.line.answers = asked.into();
-            emulator.hub.lock().take(&self.line)?;
+            self.record.answers = request_id.into();
+            emulator.hub.lock().accept(&self.record)?;
         }
         let (kind, status) = if request { ("REQUEST", "request") } else { ("RESPONSE", "response") };
-        let (operation, spaces) = (self.line.operation, self.version.declarations());
+        let (operation, spaces) = (self.record.operation, self.version.declarations());
         let metadata = format!(
             "<MessageMetadata {spaces} Id=\"SIGNED_BY_SMEV\"><MessageId>{}</MessageId><MessageType>{kind}</MessageType>\
              <SendingTimestamp>{}</SendingTimestamp><Status>{status}IsQueued</Status></MessageMetadata>",
-            self.line.id,
+            self.record.id,
             xml::now(),
         );
         Ok(Reply::soap(&format!(

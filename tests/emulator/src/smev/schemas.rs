@@ -13,20 +13,20 @@ pub struct Schemas(HashMap<String, XsdValidator>);
 impl Schemas {
     /// Reads every `.xsd` in and below a folder.
     pub fn read(folder: &Path) -> anyhow::Result<Self> {
-        let (mended, mut files) = (tempfile::tempdir()?, Vec::new());
-        copy(folder, mended.path(), 0, &mut files)
+        let (fixed, mut files) = (tempfile::tempdir()?, Vec::new());
+        copy(folder, fixed.path(), 0, &mut files)
             .with_context(|| format!("--schemas {}", folder.display()))?;
         anyhow::ensure!(!files.is_empty(), "--schemas {} has no .xsd", folder.display());
         let mut schemas = Self::default();
         for file in files {
             schemas
-                .one(&file)
+                .load_file(&file)
                 .with_context(|| format!("the schema {:?}", file.file_name().unwrap_or_default()))?;
         }
         Ok(schemas)
     }
 
-    fn one(&mut self, path: &Path) -> anyhow::Result<()> {
+    fn load_file(&mut self, path: &Path) -> anyhow::Result<()> {
         let text = std::fs::read_to_string(path)?;
         let tree = roxmltree::Document::parse(&text)?;
         let namespace = tree.root_element().attribute("targetNamespace").unwrap_or_default();
@@ -36,13 +36,13 @@ impl Schemas {
     }
 
     /// Returns the first validation error of an element. An element whose namespace has no schema passes.
-    pub fn objection(&self, element: roxmltree::Node<'_, '_>) -> Option<String> {
+    pub fn first_error(&self, element: roxmltree::Node<'_, '_>) -> Option<String> {
         let validator = self.0.get(element.tag_name().namespace()?)?;
-        let alone = match crate::xml::transform(element) {
-            Ok(alone) => alone,
+        let standalone = match crate::xml::transform(element) {
+            Ok(standalone) => standalone,
             Err(why) => return Some(why),
         };
-        match uppsala::parse(&alone) {
+        match uppsala::parse(&standalone) {
             Ok(document) => validator.validate(&document).first().map(ToString::to_string),
             Err(error) => Some(error.to_string()),
         }

@@ -8,7 +8,7 @@ fn gis_gmp_answers_the_six_queries_in_pages() {
     with_engine(|| {
         let state = State::start();
         let ask = |name: &str, from: &str, to: &str| {
-            let answer = state.ask(&sample(&format!("gisgmp/{name}.xml")).replace(from, to));
+            let answer = state.round_trip(&sample(&format!("gisgmp/{name}.xml")).replace(from, to));
             let roots = [
                 ("charges", "ExportChargesResponse"),
                 ("payments", "ExportPaymentsResponse"),
@@ -44,7 +44,7 @@ fn gis_gmp_answers_the_six_queries_in_pages() {
         }
         state.order(json!({"do": "answer", "with": "ask-again"}));
         assert!(ask("1-charges-by-uin", "", "").1.contains("needReRequest=\"true\""));
-        let newer = state.ask(&sample("gisgmp/1-charges-by-uin.xml").replace("2.1.1", "2.5.0"));
+        let newer = state.round_trip(&sample("gisgmp/1-charges-by-uin.xml").replace("2.1.1", "2.5.0"));
         assert_eq!(text(&newer, "RejectionReasonCode"), "UNKNOWN_REQUEST_DESCRIPTION");
     });
 }
@@ -54,7 +54,7 @@ fn the_registers_and_esia_answer() {
     with_engine(|| {
         let state = State::start();
         let company = |inn: &str| {
-            let answer = state.ask(&format!(
+            let answer = state.round_trip(&format!(
                 "<FNSVipULRequest xmlns='urn://x-artefacts-fns-vipul-tosmv-ru/311-14/4.0.6' ИдДок='1'>\
                  <ЗапросЮЛ><ИННЮЛ>{inn}</ИННЮЛ></ЗапросЮЛ></FNSVipULRequest>"
             ));
@@ -65,14 +65,14 @@ fn the_registers_and_esia_answer() {
         assert!(company("9900000024").contains("ИНН=\"9900000024\""));
         assert!(company("9900777702").len() > 64 << 10);
         assert_eq!(text(&company("9900999906"), "КодОбр"), "01");
-        let trader = state.ask(
+        let trader = state.round_trip(
             "<FNSVipIPRequest xmlns='urn://x-artefacts-fns-vipip-tosmv-ru/311-15/4.0.5' ИдДок='1'>\
              <ЗапросИП><ИНН>990000000362</ИНН></ЗапросИП></FNSVipIPRequest>",
         );
         lint("fns-xsd/egrip-4.0.5/fns-vipip-tosmv-ru.xsd", &part(&trader, "FNSVipIPResponse").unwrap());
         assert!(trader.contains("ИННФЛ=\"990000000362\""));
         for (number, status) in [("000001", "SUCCEEDED"), ("009999", "VALIDATION_FAILED")] {
-            let answer = state.ask(&format!(
+            let answer = state.round_trip(&format!(
                 "<ESIARegisterRequest xmlns='urn://mincomsvyaz/esia/reg_service/register/1.4.1' \
                  xmlns:t='urn://mincomsvyaz/esia/commons/rg_sevices_types/1.4.1'><RoutingCode>DEV</RoutingCode>\
                  <SnilsOperator>000-000-001 01</SnilsOperator><ra>1</ra><lastName>Образцов</lastName><firstName>Пример</firstName>\

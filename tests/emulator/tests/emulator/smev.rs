@@ -41,8 +41,14 @@ fn a_message_is_taken_once_and_its_answer_comes_until_it_is_acknowledged() {
         state.order(json!({"do": "hold"}));
         state.order(json!({"do": "lose", "what": "request"}));
         state.order(json!({"do": "lose", "what": "reply"}));
-        assert_eq!((state.send(&id, &content()), &state.shown("")["requests"]), (String::new(), &json!(0)));
-        assert_eq!((state.send(&id, &content()), &state.shown("")["requests"]), (String::new(), &json!(1)));
+        assert_eq!(
+            (state.send(&id, &content()), &state.get_control("")["requests"]),
+            (String::new(), &json!(0))
+        );
+        assert_eq!(
+            (state.send(&id, &content()), &state.get_control("")["requests"]),
+            (String::new(), &json!(1))
+        );
         assert_eq!(fault_of(&state.send(&id, &content())), "MessageIsAlreadySent");
         assert_eq!(part(&state.get("GetResponse"), "Response"), None);
         state.order(json!({"do": "release"}));
@@ -55,17 +61,17 @@ fn a_message_is_taken_once_and_its_answer_comes_until_it_is_acknowledged() {
         lint(TYPES, &part(&state.ack(&answer), "AckResponse").unwrap());
         assert_eq!(fault_of(&state.ack(&answer)), "TargetMessageIsNotFound");
         assert_eq!(part(&state.get("GetResponse"), "Response"), None);
-        assert_eq!(state.shown("/delivered")[1]["accepted"], true);
+        assert_eq!(state.get_control("/delivered")[1]["accepted"], true);
 
         state.order(json!({"do": "repeat"}));
-        let repeated = text(&state.ask(&content()), "MessageId");
+        let repeated = text(&state.round_trip(&content()), "MessageId");
         assert_eq!(text(&state.get("GetResponse"), "MessageId"), repeated);
         state.ack(&repeated);
         for (manner, element) in
             [("no-data", "RequestRejected"), ("status", "RequestStatus"), ("rejected-by-smev", "SmevFault")]
         {
             state.order(json!({"do": "answer", "with": manner}));
-            assert!(part(&state.ask(&content()), element).is_some(), "{manner}");
+            assert!(part(&state.round_trip(&content()), element).is_some(), "{manner}");
         }
         state.order(json!({"do": "answer", "with": "rejected-in-status-queue"}));
         state.send(&new_id(), &content());
@@ -91,7 +97,7 @@ fn a_message_is_taken_once_and_its_answer_comes_until_it_is_acknowledged() {
             None,
         );
         lint(TYPES, &part(&taken, "SendResponseResponse").unwrap());
-        assert_eq!(state.shown("/received").as_array().unwrap().last().unwrap()["answers"], asked);
+        assert_eq!(state.get_control("/received").as_array().unwrap().last().unwrap()["answers"], asked);
     });
 }
 
@@ -122,7 +128,7 @@ fn what_is_wrong_with_a_call_is_named() {
             "BusinessDataTypeIsNotSupported"
         );
         if std::env::var_os("OKNO_VECTORS").is_some() {
-            let invalid = state.ask(&content().replace("\"CHARGE\"", "\"OTHER\""));
+            let invalid = state.round_trip(&content().replace("\"CHARGE\"", "\"OTHER\""));
             assert_eq!(text(&invalid, "StatusCategory"), "requestIsRejectedBySmev");
         }
         for name in fault::names() {
@@ -152,14 +158,14 @@ fn what_is_wrong_with_a_call_is_named() {
 fn each_lie_is_the_one_that_was_ordered() {
     with_engine(|| {
         let state = State::start();
-        let told = |lie: &str| {
+        let forged = |lie: &str| {
             state.order(json!({"do": "lie", "lie": lie, "truth": "never"}));
             let id = new_id();
             state.send(&id, &content());
             (id, state.get("GetResponse"))
         };
         let by = |name| Ok(state.key(name).certificate.der);
-        for (lie, verdict, shows) in [
+        for (lie, expected, shows) in [
             ("changed-body", Err("SignatureIsInvalid"), FORGED),
             ("wrong-element", Err("IncorrectSignatureTarget"), FORGED),
             ("wrapped", Err("IncorrectSignatureTarget"), FORGED),
@@ -176,38 +182,38 @@ fn each_lie_is_the_one_that_was_ordered() {
                 &format!("SYSTEM \"http://{}/entity\"", state.http),
             ),
         ] {
-            let (id, reply) = told(lie);
+            let (id, reply) = forged(lie);
             assert!(
-                signer_of(&reply) == verdict && reply.contains(shows) && reply.contains(&id),
+                signer_of(&reply) == expected && reply.contains(shows) && reply.contains(&id),
                 "{lie}: {reply}"
             );
         }
-        let (id, reply) = told("unasked");
+        let (id, reply) = forged("unasked");
         assert!(signer_of(&reply).is_ok() && !reply.contains(&id));
-        assert!(told("huge").1.len() > 50_000_000);
+        assert!(forged("huge").1.len() > 50_000_000);
     });
 }
 
 /// Runs one transfer in a new FTP session. Returns the last reply and the downloaded bytes.
 fn ftp(state: &State, login: (&str, &str), command: &str, put: &[u8]) -> (String, Vec<u8>) {
     let mut stream = BufReader::new(TcpStream::connect(state.ftp).unwrap());
-    let mut say = |line: String| {
+    let mut send_line = |line: String| {
         stream.get_mut().write_all(line.as_bytes()).unwrap();
         let mut reply = String::new();
         stream.read_line(&mut reply).unwrap();
         reply
     };
-    say(String::new());
-    say(format!("USER {}\r\n", login.0));
-    say(format!("PASS {}\r\n", login.1));
-    let port: u16 = say("EPSV\r\n".into()).split('|').nth(3).unwrap().parse().unwrap();
+    send_line(String::new());
+    send_line(format!("USER {}\r\n", login.0));
+    send_line(format!("PASS {}\r\n", login.1));
+    let port: u16 = send_line("EPSV\r\n".into()).split('|').nth(3).unwrap().parse().unwrap();
     let mut data = TcpStream::connect((state.ftp.ip(), port)).unwrap();
-    let (mut reply, mut got) = (say(format!("{command}\r\n")), Vec::new());
+    let (mut reply, mut got) = (send_line(format!("{command}\r\n")), Vec::new());
     if reply.starts_with("150") {
         data.write_all(put).unwrap();
         data.shutdown(std::net::Shutdown::Write).unwrap();
         data.read_to_end(&mut got).unwrap();
-        reply = say(String::new());
+        reply = send_line(String::new());
     }
     (reply[..3].into(), got)
 }
@@ -218,7 +224,7 @@ fn files_travel_in_the_message_beside_it_and_by_ftp() {
         let state = State::start();
         let file = "Заявление".as_bytes();
         let signed = |bytes| {
-            let signature = gost::base(&state.key.sign_detached(bytes).unwrap());
+            let signature = gost::encode_base64(&state.key.sign_detached(bytes).unwrap());
             format!("<b:MimeType>text/plain</b:MimeType><b:SignaturePKCS7>{signature}</b:SignaturePKCS7>")
         };
         let header = |bytes| {
@@ -240,31 +246,31 @@ fn files_travel_in_the_message_beside_it_and_by_ftp() {
         let by_reference = format!(
             "<b:RefAttachmentHeaderList><b:RefAttachmentHeader><b:uuid>{folder}</b:uuid><b:Hash>{}</b:Hash>{}\
              </b:RefAttachmentHeader></b:RefAttachmentHeaderList>",
-            gost::base(&gost::digest(file).unwrap()),
+            gost::encode_base64(&gost::digest(file).unwrap()),
             signed(file)
         );
         assert_eq!(fault_of(&send(&header(file), "", None)), "AttachmentContentMiscoordination");
         assert_eq!(fault_of(&send(&by_reference, "", None)), "AttachmentContentMiscoordination");
         assert_eq!(
-            fault_of(&send(&header(b"other"), &carried(&gost::base(file)), None)),
+            fault_of(&send(&header(b"other"), &carried(&gost::encode_base64(file)), None)),
             "SignatureIsInvalid"
         );
         for way in ["inline", "mtom", "ftp"] {
             state.order(json!({"do": "attach", "way": way, "bytes": 12}));
         }
-        send(&header(file), &carried(&gost::base(file)), None);
+        send(&header(file), &carried(&gost::encode_base64(file)), None);
         let include = "<x:Include xmlns:x='http://www.w3.org/2004/08/xop/include' href='cid:file'/>";
         send(&header(file), &carried(include), Some(file));
         assert_eq!(ftp(&state, ("anonymous", "smev"), &format!("STOR {folder}/a.txt"), file).0, "226");
         send(&by_reference, "", None);
-        let received = state.shown("/received");
+        let received = state.get_control("/received");
         for (line, way) in received.as_array().unwrap()[3..].iter().zip(["inline", "mtom", "ftp"]) {
             let got = &line["files"][0];
             assert!(got["way"] == way && got["bytes"] == file.len() && got["signed"] == true, "{line}");
         }
 
         let [inline, beside, stored] = [(); 3].map(|()| state.get("GetResponse"));
-        assert_eq!(gost::unbase(&text(&inline, "Content")).unwrap(), b"012345678901");
+        assert_eq!(gost::decode_base64(&text(&inline, "Content")).unwrap(), b"012345678901");
         assert!(beside.contains("<file@emulator>\r\n\r\n012345678901\r\n--"), "{beside}");
         let (user, password) = (text(&stored, "UserName"), text(&stored, "Password"));
         let fetch = format!("RETR {}{}", text(&stored, "uuid"), text(&stored, "FileName"));

@@ -23,8 +23,8 @@ pub fn with_engine(test: impl FnOnce()) {
     let mut again = Command::new(std::env::current_exe().unwrap());
     again.args([std::thread::current().name().unwrap(), "--exact"]);
     let output = again.env("OKNO_TEST_HAS_ENGINE", "1").env("OPENSSL_CONF", conf.path()).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stdout);
-    assert!(output.status.success() && said.contains("1 passed"), "{said}");
+    let stdout = String::from_utf8_lossy(&output.stdout);
+    assert!(output.status.success() && stdout.contains("1 passed"), "{stdout}");
 }
 
 pub fn sample(name: &str) -> String {
@@ -54,7 +54,7 @@ pub fn part(document: &str, name: &'static str) -> Option<String> {
 
 /// The text of the first element of this name.
 pub fn text(document: &str, name: &'static str) -> String {
-    xml::deep(roxmltree::Document::parse(document).unwrap().root_element(), name).into()
+    xml::deep_text(roxmltree::Document::parse(document).unwrap().root_element(), name).into()
 }
 
 pub struct State {
@@ -103,7 +103,7 @@ impl State {
         .unwrap()
     }
 
-    pub fn shown(&self, path: &str) -> Value {
+    pub fn get_control(&self, path: &str) -> Value {
         serde_json::from_str(self.http(Request::get(format!("/control{path}")), b"").unwrap().body()).unwrap()
     }
 
@@ -148,7 +148,7 @@ impl State {
     }
 
     /// Sends a request, then fetches, acknowledges and returns its answer.
-    pub fn ask(&self, content: &str) -> String {
+    pub fn round_trip(&self, content: &str) -> String {
         let id = new_id();
         let taken = self.send(&id, content);
         assert_eq!(text(&taken, "Status"), "requestIsQueued", "{taken}");

@@ -21,10 +21,10 @@ use super::{
     get, part_name, put,
 };
 use crate::{
-    entity::{Context, Decision, EntityRef, Kept, PartName, Refusal, TimerChange},
+    entity::{BodyWrite, Context, Decision, EntityRef, PartName, Refusal, TimerChange},
     exchange::{BodyRef, ChannelAnswer, Content, LINE_MAX, Outcome},
     message::Message,
-    notice::{self, Occasion, Way},
+    notice::{self, Method, Occasion},
     refusal::{CASE_CLOSED, FIELD_INVALID, refuse},
     validators,
 };
@@ -48,11 +48,11 @@ pub struct Addresses {
 }
 
 impl Addresses {
-    pub fn of(&self, way: Way) -> Option<&str> {
+    pub fn of(&self, way: Method) -> Option<&str> {
         let address = match way {
-            Way::Mail => &self.email,
-            Way::Sms => &self.phone,
-            Way::Call => &self.call,
+            Method::Mail => &self.email,
+            Method::Sms => &self.phone,
+            Method::Call => &self.call,
         };
         Some(address.as_str()).filter(|address| !address.is_empty())
     }
@@ -78,10 +78,10 @@ pub struct Notice {
     pub about: i64,
     /// The number of the choice under which the notice was created.
     pub choice: u32,
-    pub way: Way,
+    pub way: Method,
     pub to: String,
     pub made_ms: i64,
-    pub fate: Fate,
+    pub fate: NoticeStatus,
     /// The time at which the notice got its current status.
     pub since_ms: i64,
     /// The reason the latest attempt failed. Empty if none failed.
@@ -99,7 +99,7 @@ pub struct Notice {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Fate {
+pub enum NoticeStatus {
     /// The case holds the notice until `until_ms`, usually the end of quiet hours.
     Waiting {
         until_ms: i64,
@@ -107,23 +107,23 @@ pub enum Fate {
     /// The channel is delivering the notice.
     Sending,
     /// The channel has the notice, but was asked to withdraw it.
-    Recalled(Needless),
+    Recalled(DropReason),
     /// The mail server or SMS gateway accepted the notice, or the call was answered.
     Sent,
     Failed(Outcome),
-    Dropped(Needless),
+    Dropped(DropReason),
 }
 
 /// The reason a notice is dropped without being sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Needless {
+pub enum DropReason {
     /// The case has moved on, so the notice is no longer true.
     Outdated,
     ChoiceChanged,
     RulesChanged,
 }
 
-impl Needless {
+impl DropReason {
     pub const fn name(self) -> &'static str {
         match self {
             Self::Outdated => "outdated",
@@ -133,7 +133,7 @@ impl Needless {
     }
 }
 
-impl Fate {
+impl NoticeStatus {
     pub const fn name(&self) -> &'static str {
         match self {
             Self::Waiting { .. } => "waiting",
@@ -172,15 +172,18 @@ impl Noticed {
         self.notices.iter().map(|notice| part_name("notice", notice.number)).collect()
     }
 
-    pub(super) fn kept(&self) -> impl Iterator<Item = Kept<'_>> {
+    pub(super) fn body_writes(&self) -> impl Iterator<Item = BodyWrite<'_>> {
         let orders = self.orders.iter();
-        orders.map(|(number, order)| Kept { number: *number, body: order.as_ref().map(|order| &order.0[..]) })
+        orders.map(|(number, order)| BodyWrite {
+            number: *number,
+            body: order.as_ref().map(|order| &order.0[..]),
+        })
     }
 }
 
 /// A case's choice of addresses and its notices. It exists from the first choice on.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
-pub(super) struct Told {
+pub(super) struct NoticeState {
     choice: Option<Arc<Choice>>,
     notices: Numbered<Notice>,
 }
@@ -193,7 +196,7 @@ impl Case {
 
     /// Returns the case's notices, ordered by number.
     pub fn notices(&self) -> impl Iterator<Item = &Notice> {
-        self.told.iter().flat_map(|told| &told.notices).map(|(_, notice)| notice.as_ref())
+        self.told.iter().flat_map(|state| &state.notices).map(|(_, notice)| notice.as_ref())
     }
 
     pub(super) fn put_choice(&mut self, choice: &Arc<Choice>) {
@@ -204,11 +207,11 @@ impl Case {
         put(&mut self.told.get_or_insert_default().notices, notice.number, Arc::clone(notice));
     }
 
-    pub(super) fn told_part(&self, kind: &str, number: u32) -> Option<Part> {
-        let told = self.told.as_ref()?;
+    pub(super) fn notice_part(&self, kind: &str, number: u32) -> Option<Part> {
+        let state = self.told.as_ref()?;
         match (kind, number) {
-            ("choice", 1) => told.choice.clone().map(Part::Choice),
-            ("notice", _) => get(&told.notices, number).cloned().map(Part::Notice),
+            ("choice", 1) => state.choice.clone().map(Part::Choice),
+            ("notice", _) => get(&state.notices, number).cloned().map(Part::Notice),
             _ => None,
         }
     }
@@ -220,23 +223,23 @@ impl Case {
         if self.state() == State::Archived {
             return Err(refuse(CASE_CLOSED).with("state", self.state().name()));
         }
-        let mut wrong = refuse(FIELD_INVALID);
-        if let Some(Err(expected)) = to.of(Way::Mail).map(validators::email) {
-            wrong = wrong.with("email", expected);
+        let mut invalid = refuse(FIELD_INVALID);
+        if let Some(Err(expected)) = to.of(Method::Mail).map(validators::email) {
+            invalid = invalid.with("email", expected);
         }
-        let phone = to.of(Way::Sms).map(notice::mobile);
+        let phone = to.of(Method::Sms).map(notice::mobile);
         if phone == Some(None) {
-            wrong = wrong.with("phone", "one number of a mobile telephone, e.g. +7 900 000-00-00");
+            invalid = invalid.with("phone", "one number of a mobile telephone, e.g. +7 900 000-00-00");
         }
-        let call = to.of(Way::Call).map(notice::callable);
+        let call = to.of(Method::Call).map(notice::callable);
         if call.is_some() {
-            crate::level::needs(crate::level::STATE, context)?;
+            crate::level::require(crate::level::STATE, context)?;
         }
         if call == Some(None) {
-            wrong = wrong.with("call", "one Russian number with its area code, e.g. +7 384 200-00-00");
+            invalid = invalid.with("call", "one Russian number with its area code, e.g. +7 384 200-00-00");
         }
-        if !wrong.details.is_empty() {
-            return Err(wrong);
+        if !invalid.details.is_empty() {
+            return Err(invalid);
         }
         let choice = Choice {
             number: self.choice().map_or(1, |last| last.number.saturating_add(1)),
@@ -265,7 +268,7 @@ impl Case {
     }
 
     /// Decides a channel's message about a notice. Returns `None` if the message is about something else.
-    pub(super) fn take_word(
+    pub(super) fn take_notice_message(
         &self,
         source: &EntityRef,
         message: &Message,
@@ -273,7 +276,7 @@ impl Case {
     ) -> Option<Decision<Self>> {
         let named = |id: &str| {
             let notice = get(&self.told.as_ref()?.notices, notice::number_of(id)?)?;
-            let handed = matches!(notice.fate, Fate::Sending | Fate::Recalled(_));
+            let handed = matches!(notice.fate, NoticeStatus::Sending | NoticeStatus::Recalled(_));
             (handed && notice.channel == source.id).then(|| notice.as_ref().clone())
         };
         let notice = match message {
@@ -287,14 +290,14 @@ impl Case {
             Message::ChannelAnswer(answer) => answered(named(&answer.id)?, answer, now_ms),
             Message::Refused { reason, of } => {
                 let Message::ChannelRequest(request) = of.as_ref() else { return None };
-                let fate = Fate::Failed(Outcome::Refused { reason: reason.clone() });
+                let fate = NoticeStatus::Failed(Outcome::Refused { reason: reason.clone() });
                 Notice { fate, since_ms: now_ms, ..named(&request.id)? }
             }
             _ => return None,
         };
         // Run another round if the notice must be resent, or if the case has ended and the retention of its
         // bodies must be scheduled.
-        let again = matches!(notice.fate, Fate::Waiting { .. }) || self.ended_ms().is_some();
+        let again = matches!(notice.fate, NoticeStatus::Waiting { .. }) || self.ended_ms().is_some();
         let noticed = Noticed { notices: vec![Arc::new(notice)], orders: Vec::new() };
         let mut decision = done(vec![Event::Noticed(Box::new(noticed))], Reply::None);
         decision.timers.extend(again.then(|| wake(now_ms)));
@@ -306,15 +309,19 @@ fn answered(mut notice: Notice, answer: &ChannelAnswer, now_ms: i64) -> Notice {
     let line = |text: &String| text.chars().take(LINE_MAX).collect();
     notice.fate = match (&answer.outcome, &notice.fate) {
         // This includes a notice that was recalled too late.
-        (Outcome::Answered, _) => Fate::Sent,
-        (Outcome::Withdrawn | Outcome::Expired, Fate::Recalled(why)) => Fate::Dropped(*why),
+        (Outcome::Answered, _) => NoticeStatus::Sent,
+        (Outcome::Withdrawn | Outcome::Expired, NoticeStatus::Recalled(why)) => NoticeStatus::Dropped(*why),
         // Either quiet hours began or the retry period ended. The next round determines which.
-        (Outcome::Expired, _) => Fate::Waiting { until_ms: now_ms },
-        (Outcome::Rejected { reason }, _) => Fate::Failed(Outcome::Rejected { reason: line(reason) }),
-        (Outcome::Discarded { reason }, _) => Fate::Failed(Outcome::Discarded { reason: line(reason) }),
-        (outcome @ (Outcome::Withdrawn | Outcome::Refused { .. }), _) => Fate::Failed(outcome.clone()),
+        (Outcome::Expired, _) => NoticeStatus::Waiting { until_ms: now_ms },
+        (Outcome::Rejected { reason }, _) => NoticeStatus::Failed(Outcome::Rejected { reason: line(reason) }),
+        (Outcome::Discarded { reason }, _) => {
+            NoticeStatus::Failed(Outcome::Discarded { reason: line(reason) })
+        }
+        (outcome @ (Outcome::Withdrawn | Outcome::Refused { .. }), _) => {
+            NoticeStatus::Failed(outcome.clone())
+        }
     };
-    if notice.fate == Fate::Sent {
+    if notice.fate == NoticeStatus::Sent {
         notice.trouble.clear();
     }
     notice.since_ms = now_ms;

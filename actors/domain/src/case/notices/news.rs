@@ -3,10 +3,10 @@
 
 use crate::{
     case::{
-        Case, Event, Life, State, Step, StepKind, StepRecord, deadlines::Place, handover::HandoverEvent,
-        inbox::Verdict,
+        Case, Event, Lifecycle, State, Step, StepKind, StepRecord, deadlines::TermContext,
+        handover::HandoverEvent, inbox::ReviewResult,
     },
-    notice::{Occasion, Rules, Way},
+    notice::{Method, Occasion, Rules},
     time::{local_hour_ms, plus_days},
 };
 use jiff::civil::Date;
@@ -35,16 +35,16 @@ impl Case {
         match event {
             Event::Stepped(_) | Event::NumberGiven(_) => true,
             Event::Handover(event) => matches!(**event, HandoverEvent::Reviewed(_)),
-            Event::DocumentAdded(_) | Event::Scanned { .. } => self.papers_wanted().is_some(),
+            Event::DocumentAdded(_) | Event::Scanned { .. } => self.documents_wanted().is_some(),
             _ => false,
         }
     }
 
     /// Returns the documents requested in the inbox, their deadline and the time of the request. Returns
     /// `None` if none were requested or one has arrived since.
-    fn papers_wanted(&self) -> Option<(&str, Date, i64)> {
-        let review = self.review().filter(|_| self.is_in_inbox() && !self.papers_came())?;
-        let Verdict::PapersAsked { what, until } = &review.verdict else { return None };
+    fn documents_wanted(&self) -> Option<(&str, Date, i64)> {
+        let review = self.review().filter(|_| self.is_in_inbox() && !self.documents_arrived())?;
+        let ReviewResult::PapersAsked { what, until } = &review.verdict else { return None };
         Some((what, *until, review.stamp.at_ms))
     }
 
@@ -54,25 +54,29 @@ impl Case {
 
     /// Returns the occasions that apply, latest first. For each notice method, only the first one that the
     /// region enables is sent.
-    pub(super) fn news(&self, rules: &Rules, place: &Place<'_>) -> Vec<News> {
+    pub(super) fn news(&self, rules: &Rules, place: &TermContext<'_>) -> Vec<News> {
         let of = |occasion, kind| {
             let record = self.last_step(kind)?;
             Some(News { occasion, about: record.number.into(), since_ms: record.stamp.at_ms })
         };
         let refused = || of(Occasion::Refused, StepKind::ReceiveRefusal);
-        let declined = self.review().is_some_and(|review| matches!(review.verdict, Verdict::Refused { .. }));
+        let declined =
+            self.review().is_some_and(|review| matches!(review.verdict, ReviewResult::Refused { .. }));
         let news = match &self.root.life {
-            Life::Unopened | Life::Draft => {
+            Lifecycle::Unopened | Lifecycle::Draft => {
                 let wanted =
                     |(_, _, at_ms)| News { occasion: Occasion::PapersWanted, about: at_ms, since_ms: at_ms };
-                vec![self.papers_wanted().map(wanted)]
+                vec![self.documents_wanted().map(wanted)]
             }
-            Life::Accepted | Life::Interagency | Life::AtAuthority { .. } | Life::ResultReceived { .. } => {
+            Lifecycle::Accepted
+            | Lifecycle::Interagency
+            | Lifecycle::AtAuthority { .. }
+            | Lifecycle::ResultReceived { .. } => {
                 vec![of(Occasion::Resumed, StepKind::Resume), of(Occasion::Accepted, StepKind::Accept)]
             }
-            Life::Suspended(_) => vec![of(Occasion::Suspended, StepKind::Suspend)],
-            Life::Refused { .. } => vec![refused()],
-            Life::ReadyForIssue { keep_until, .. } => {
+            Lifecycle::Suspended(_) => vec![of(Occasion::Suspended, StepKind::Suspend)],
+            Lifecycle::Refused { .. } => vec![refused()],
+            Lifecycle::ReadyForIssue { keep_until, .. } => {
                 let ready = of(Occasion::Ready, StepKind::MakeReady);
                 let ending = ready.zip(*keep_until).and_then(|(ready, last)| {
                     let day = plus_days(last, -i32::from(rules.remind_days));
@@ -84,13 +88,13 @@ impl Case {
                 vec![ending, ready, refused()]
             }
             // Archiving does not change how the case ended.
-            Life::Issued { .. } | Life::Archived { after: State::Issued } => {
+            Lifecycle::Issued { .. } | Lifecycle::Archived { after: State::Issued } => {
                 vec![of(Occasion::Issued, StepKind::Issue)]
             }
-            Life::Unclaimed { .. } | Life::Archived { after: State::Unclaimed } => {
+            Lifecycle::Unclaimed { .. } | Lifecycle::Archived { after: State::Unclaimed } => {
                 vec![of(Occasion::Unclaimed, StepKind::MarkUnclaimed)]
             }
-            Life::Withdrawn { .. } | Life::Archived { .. } => {
+            Lifecycle::Withdrawn { .. } | Lifecycle::Archived { .. } => {
                 vec![of(if declined { Occasion::Declined } else { Occasion::Withdrawn }, StepKind::Withdraw)]
             }
         };
@@ -98,10 +102,10 @@ impl Case {
     }
 
     /// Returns the end of the last day that a notice would state. After that, "come by …" is no longer true.
-    pub(super) fn news_end_ms(&self, place: &Place<'_>) -> Option<i64> {
+    pub(super) fn news_end_ms(&self, place: &TermContext<'_>) -> Option<i64> {
         let last = match &self.root.life {
-            Life::ReadyForIssue { keep_until, .. } => *keep_until,
-            _ => self.papers_wanted().map(|(_, until, _)| until),
+            Lifecycle::ReadyForIssue { keep_until, .. } => *keep_until,
+            _ => self.documents_wanted().map(|(_, until, _)| until),
         }?;
         Some(local_hour_ms(plus_days(last, 1), 0, place.office.utc_offset_minutes))
     }
@@ -113,7 +117,7 @@ impl Case {
     }
 
     /// Returns all values that templates for this notice method may use.
-    pub(super) fn facts(&self, way: Way, place: &Place<'_>) -> BTreeMap<&'static str, String> {
+    pub(super) fn facts(&self, method: Method, place: &TermContext<'_>) -> BTreeMap<&'static str, String> {
         let day = |day: Option<Date>| day.map(|day| day.strftime("%d.%m.%Y").to_string()).unwrap_or_default();
         let why = |kind| match &self.last_step(kind)?.step {
             Step::ReceiveRefusal { reason, .. }
@@ -124,18 +128,18 @@ impl Case {
         let refusal = why(StepKind::ReceiveRefusal);
         let refused = refusal.is_some();
         let (until, reason) = match &self.root.life {
-            Life::Suspended(pause) => {
+            Lifecycle::Suspended(pause) => {
                 let known = place.service.suspensions.iter().find(|known| known.code == pause.reason);
                 (pause.until, known.map(|known| known.name.ru.clone()).unwrap_or_default())
             }
-            Life::ReadyForIssue { keep_until, .. } => (*keep_until, refusal.unwrap_or_default()),
-            _ => match self.papers_wanted() {
+            Lifecycle::ReadyForIssue { keep_until, .. } => (*keep_until, refusal.unwrap_or_default()),
+            _ => match self.documents_wanted() {
                 Some((what, until, _)) => (Some(until), what.to_owned()),
                 None => (None, refusal.or(why(StepKind::Withdraw)).unwrap_or_default()),
             },
         };
         let all = [
-            ("number", self.root.shown_number().map(|number| number.to_string()).unwrap_or_default()),
+            ("number", self.root.public_number().map(|number| number.to_string()).unwrap_or_default()),
             ("office", place.office.name.clone()),
             ("address", place.office.address.clone()),
             ("deadline", day(self.root.deadline().map(|deadline| deadline.date))),
@@ -145,7 +149,7 @@ impl Case {
             ("reason", reason),
             ("refusal", if refused { "да".to_owned() } else { String::new() }),
         ];
-        let allowed = all.into_iter().filter(|(name, _)| way.facts().any(|fact| fact == *name));
+        let allowed = all.into_iter().filter(|(name, _)| method.facts().any(|fact| fact == *name));
         allowed.map(|(name, text)| (name, cut(text))).collect()
     }
 }

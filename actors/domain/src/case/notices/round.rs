@@ -2,14 +2,14 @@
 //! apply, drops outdated ones, sends the rest outside quiet hours, and deletes bodies after their retention
 //! year. Each round calculates when the next is due.
 
-use super::{Fate, NOTICES_MAX, Needless, Notice, Noticed, news::News, wake};
+use super::{DropReason, NOTICES_MAX, Notice, NoticeStatus, Noticed, news::News, wake};
 use crate::{
-    case::{Case, Event, Reply, deadlines::Place, decide::done},
+    case::{Case, Event, Reply, deadlines::TermContext, decide::done},
     channel::by_holder,
     entity::{Context, Decision, EntityRef, Kind, Refusal, Send},
     exchange::{BodyRef, ChannelRequest, Outcome},
     message::Message,
-    notice::{self, Order, Rules, Way},
+    notice::{self, Method, Order, Rules},
     time::{DAY_MS, MINUTE_MS, year_over_ms},
 };
 use std::sync::Arc;
@@ -25,7 +25,7 @@ const SWEEP_PAUSE_MS: i64 = 1_000;
 
 struct Round<'a> {
     case: &'a Case,
-    place: Place<'a>,
+    place: TermContext<'a>,
     this: &'a EntityRef,
     now_ms: i64,
     noticed: Noticed,
@@ -37,7 +37,7 @@ impl Case {
     pub(in crate::case) fn notice_round(&self, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let mut round = Round {
             case: self,
-            place: self.place(context.catalogue, context.directory)?,
+            place: self.term_context(context.catalogue, context.directory)?,
             this: context.this,
             now_ms: context.now_ms,
             noticed: Noticed::default(),
@@ -46,8 +46,8 @@ impl Case {
         };
         if let Some(rules) = context.catalogue.notice_rules() {
             let mut last = self.notices().last().map_or(0, |notice| notice.number);
-            for way in Way::ALL {
-                round.tell(way, rules, &mut last);
+            for method in Method::ALL {
+                round.reconcile(method, rules, &mut last);
             }
         }
         round.forget();
@@ -62,44 +62,47 @@ impl Case {
 }
 
 impl Round<'_> {
-    fn again(&mut self, at_ms: i64) {
+    fn wake_at(&mut self, at_ms: i64) {
         self.next_ms = Some(self.next_ms.map_or(at_ms, |next_ms| next_ms.min(at_ms)));
     }
 
-    fn put(&mut self, notice: Notice, fate: Fate) {
+    fn put(&mut self, notice: Notice, fate: NoticeStatus) {
         self.noticed.notices.push(Arc::new(Notice { fate, since_ms: self.now_ms, ..notice }));
     }
 
     /// Reconciles the notices of one method with the case's state and the applicant's choice. `last` is the
     /// last notice number assigned.
-    fn tell(&mut self, way: Way, rules: &Rules, last: &mut u32) {
+    fn reconcile(&mut self, method: Method, rules: &Rules, last: &mut u32) {
         let (case, now_ms) = (self.case, self.now_ms);
         let Some(choice) = case.choice() else { return };
-        let to = choice.to.of(way);
+        let to = choice.to.of(method);
         let over = case.news_end_ms(&self.place).is_some_and(|end_ms| end_ms <= now_ms);
         let mut all = case.news(rules, &self.place);
-        all.retain(|news| !over && to.is_some() && rules.of(news.occasion, way).is_some());
-        all.iter().filter(|news| news.since_ms > now_ms).for_each(|ahead| self.again(ahead.since_ms));
+        all.retain(|news| !over && to.is_some() && rules.of(news.occasion, method).is_some());
+        all.iter().filter(|news| news.since_ms > now_ms).for_each(|ahead| self.wake_at(ahead.since_ms));
         let latest = all.into_iter().find(|news| news.since_ms <= now_ms);
-        let says = |notice: &Notice| {
+        let is_current = |notice: &Notice| {
             latest.is_some_and(|news| (news.occasion, news.about) == (notice.occasion, notice.about))
                 && to == Some(notice.to.as_str())
         };
 
-        let mut told = false;
-        for notice in case.notices().filter(|notice| notice.way == way) {
-            if says(notice) {
-                let good = matches!(notice.fate, Fate::Waiting { .. } | Fate::Sending | Fate::Sent);
-                told |= good || notice.choice == choice.number;
-                if matches!(notice.fate, Fate::Waiting { .. }) {
+        let mut notified = false;
+        for notice in case.notices().filter(|notice| notice.way == method) {
+            if is_current(notice) {
+                let good = matches!(
+                    notice.fate,
+                    NoticeStatus::Waiting { .. } | NoticeStatus::Sending | NoticeStatus::Sent
+                );
+                notified |= good || notice.choice == choice.number;
+                if matches!(notice.fate, NoticeStatus::Waiting { .. }) {
                     self.send(notice.clone(), rules, false);
                 }
             } else if to != Some(notice.to.as_str()) {
-                self.drop(notice, Needless::ChoiceChanged);
-            } else if rules.of(notice.occasion, way).is_none() {
-                self.drop(notice, Needless::RulesChanged);
+                self.drop(notice, DropReason::ChoiceChanged);
+            } else if rules.of(notice.occasion, method).is_none() {
+                self.drop(notice, DropReason::RulesChanged);
             } else {
-                self.drop(notice, Needless::Outdated);
+                self.drop(notice, DropReason::Outdated);
             }
         }
 
@@ -107,7 +110,7 @@ impl Round<'_> {
         // A region that enables notices must not report what happened weeks ago, but a newly given address
         // does get the current status.
         let fresh = now_ms < since_ms.max(choice.at_ms) + i64::from(rules.try_days) * DAY_MS;
-        if told || !fresh || *last >= NOTICES_MAX {
+        if notified || !fresh || *last >= NOTICES_MAX {
             return;
         }
         *last += 1;
@@ -116,10 +119,10 @@ impl Round<'_> {
             occasion,
             about,
             choice: choice.number,
-            way,
+            way: method,
             to: to.to_owned(),
             made_ms: now_ms,
-            fate: Fate::Waiting { until_ms: now_ms },
+            fate: NoticeStatus::Waiting { until_ms: now_ms },
             since_ms: now_ms,
             trouble: String::new(),
             channel: String::new(),
@@ -131,18 +134,21 @@ impl Round<'_> {
         self.send(notice, rules, true);
     }
 
-    fn drop(&mut self, notice: &Notice, why: Needless) {
+    fn drop(&mut self, notice: &Notice, why: DropReason) {
         match notice.fate {
-            Fate::Waiting { .. } => self.put(notice.clone(), Fate::Dropped(why)),
-            Fate::Sending => {
+            NoticeStatus::Waiting { .. } => self.put(notice.clone(), NoticeStatus::Dropped(why)),
+            NoticeStatus::Sending => {
                 let id = notice::message_id(&self.case.id, notice.number);
                 self.sends.push(Send {
                     target: channel(&notice.channel),
                     message: Message::RequestWithdrawn { id },
                 });
-                self.put(notice.clone(), Fate::Recalled(why));
+                self.put(notice.clone(), NoticeStatus::Recalled(why));
             }
-            Fate::Recalled(_) | Fate::Sent | Fate::Failed(_) | Fate::Dropped(_) => {}
+            NoticeStatus::Recalled(_)
+            | NoticeStatus::Sent
+            | NoticeStatus::Failed(_)
+            | NoticeStatus::Dropped(_) => {}
         }
     }
 
@@ -155,12 +161,12 @@ impl Round<'_> {
         let from_ms = if lacks_number { now_ms.max(notice.made_ms + NUMBER_WAIT_MS) } else { now_ms };
         let until_ms = route.quiet.map_or(from_ms, |quiet| quiet.over_ms(from_ms, offset));
         if until_ms >= last_ms {
-            return self.put(notice, Fate::Failed(Outcome::Expired));
+            return self.put(notice, NoticeStatus::Failed(Outcome::Expired));
         }
         if until_ms > now_ms {
-            self.again(until_ms);
-            if new || notice.fate != (Fate::Waiting { until_ms }) {
-                self.put(notice, Fate::Waiting { until_ms });
+            self.wake_at(until_ms);
+            if new || notice.fate != (NoticeStatus::Waiting { until_ms }) {
+                self.put(notice, NoticeStatus::Waiting { until_ms });
             }
             return;
         }
@@ -198,7 +204,7 @@ impl Round<'_> {
         });
         notice.channel.clone_from(&route.channel);
         notice.order = Some(body);
-        self.put(notice, Fate::Sending);
+        self.put(notice, NoticeStatus::Sending);
     }
 
     /// Deletes bodies after the retention year (R-I2). The case deletes its orders and asks the channels to
@@ -206,25 +212,26 @@ impl Round<'_> {
     fn forget(&mut self) {
         let Some(ended_ms) = self.case.ended_ms() else { return };
         let changed = |notice: &Notice| self.noticed.notices.iter().any(|one| one.number == notice.number);
-        let mut kept: Vec<_> =
+        let mut retained: Vec<_> =
             self.case.notices().filter(|one| one.order.is_some() && !one.forgotten).collect();
-        if kept.is_empty() {
+        if retained.is_empty() {
             return;
         }
         let over_ms = year_over_ms(ended_ms, self.place.office.utc_offset_minutes);
         if self.now_ms < over_ms {
-            return self.again(over_ms);
+            return self.wake_at(over_ms);
         }
         // Skip open notices. Each triggers another round when it finishes.
-        kept.retain(|notice| !notice.fate.is_open() && !changed(notice));
-        if kept.len() > SWEEP_NOTICES {
-            kept.truncate(SWEEP_NOTICES);
-            self.again(self.now_ms + SWEEP_PAUSE_MS);
+        retained.retain(|notice| !notice.fate.is_open() && !changed(notice));
+        if retained.len() > SWEEP_NOTICES {
+            retained.truncate(SWEEP_NOTICES);
+            self.wake_at(self.now_ms + SWEEP_PAUSE_MS);
         }
-        let elsewhere = by_holder(kept.iter().flat_map(|notice| notice.answer.iter().chain(&notice.others)));
+        let elsewhere =
+            by_holder(retained.iter().flat_map(|notice| notice.answer.iter().chain(&notice.others)));
         let forget = |(target, numbers)| Send { target, message: Message::ForgetBodies { numbers } };
         self.sends.extend(elsewhere.into_iter().map(forget));
-        for notice in kept {
+        for notice in retained {
             self.noticed.orders.extend(notice.order.iter().map(|order| (order.number, None)));
             self.noticed.notices.push(Arc::new(Notice { forgotten: true, ..notice.clone() }));
         }

@@ -8,7 +8,9 @@ use okno_domain::{
     level,
     message::Message,
     number::BLOCK,
-    office_sync::{Deed, Done, Doubt, Entry, Far, Request, Told, Why},
+    office_sync::{
+        ConflictKind, Decided, DeferredMessage, Entry, OfflineAction, Request, SyncedEntry, Warning,
+    },
     registry::Registered,
 };
 use std::collections::BTreeSet;
@@ -16,7 +18,7 @@ use uuid::Uuid;
 
 const OFFICE: &str = "tikhaya";
 
-pub struct Apart {
+pub struct Partition {
     pub cluster: World,
     pub office: World,
     /// The ids of requests that the cluster has also executed.
@@ -26,22 +28,22 @@ pub struct Apart {
 impl World {
     /// In an office's replica, writes the journal entry and holds back the messages that must wait for the
     /// link.
-    pub(super) fn written_down<E: Registered>(
+    pub(super) fn journaled<E: Registered>(
         &mut self,
         entity: &EntityRef,
         mut decision: Decision<E>,
         input: &Input<'_, E>,
     ) -> Decision<E> {
-        if self.alone.is_none() || decision.events.is_empty() {
+        if self.offline.is_none() || decision.events.is_empty() {
             return decision;
         }
         let command = if let Input::Command(command) = input { Some(*command) } else { None };
-        let done = Done {
+        let done = Decided {
             command: command.cloned().map(E::command_into),
             events: decision.events.iter().cloned().map(E::event_into).collect(),
             reply: command.map(|_| E::reply_into(decision.reply.clone())),
         };
-        let Some(deed) = Deed::of(E::KIND, done) else { return decision };
+        let Some(deed) = OfflineAction::of(E::KIND, done) else { return decision };
         let (near, far): (Vec<_>, Vec<_>) =
             decision.sends.into_iter().partition(|send| matches!(send.target.kind, Kind::Case | Kind::Queue));
         decision.sends = near;
@@ -51,24 +53,27 @@ impl World {
         };
         let id = Uuid::from_u128(self.requests);
         let entry = Entry {
-            sequence: self.alone.iter().flatten().count() as u64 + 1,
+            sequence: self.offline.iter().flatten().count() as u64 + 1,
             at_ms: self.now_ms,
             entity: entity.id.clone(),
             origin: if command.is_some() { self.origin.clone() } else { origin("node", "1", "") },
             request: command.map(|_| Request { id, hash: [0; 32], perhaps_after: None }),
-            footing: self.held::<E>(&entity.id).state.footing(command),
+            footing: self.held::<E>(&entity.id).state.precondition(command),
             deed,
-            sends: far.into_iter().filter_map(|send| Some((send.target, Far::of(send.message)?))).collect(),
+            sends: far
+                .into_iter()
+                .filter_map(|send| Some((send.target, DeferredMessage::of(send.message)?)))
+                .collect(),
             timers: decision.timers.iter().map(timer).collect(),
         };
-        self.alone.get_or_insert_default().push(decode(&encode(&entry)));
+        self.offline.get_or_insert_default().push(decode(&encode(&entry)));
         if E::KIND != Kind::Queue {
             decision.timers.clear();
         }
         decision
     }
 
-    fn tell_queue(&mut self, source: (Kind, &str), message: Message) {
+    fn send_to_queue(&mut self, source: (Kind, &str), message: Message) {
         let target = EntityRef { kind: Kind::Queue, id: OFFICE.into() };
         self.outbox.push_back((EntityRef { kind: source.0, id: source.1.into() }, Send { target, message }));
         self.deliver();
@@ -76,42 +81,47 @@ impl World {
 
     /// Tells the queue that the office is offline or back, as the office sync entity would. No such entity
     /// receives the answer here.
-    pub fn say_alone(&mut self, alone: bool) {
-        self.tell_queue((Kind::Outpost, OFFICE), Message::Alone(alone));
+    pub fn set_offline(&mut self, alone: bool) {
+        self.send_to_queue((Kind::Outpost, OFFICE), Message::Offline(alone));
         assert!(self.log.iter().any(|line| line.ends_with("alone-noted")), "{:?}", self.log);
     }
 
     /// Replays a journal entry as a cell would. Returns the warning, if there is one.
-    pub fn retell(&mut self, office: &str, entry: &Entry, repeated: bool) -> Option<Doubt> {
+    pub fn replay(&mut self, office: &str, entry: &Entry, repeated: bool) -> Option<Warning> {
         let this = entry.target();
         let now_ms = std::mem::replace(&mut self.now_ms, entry.at_ms);
         let caller = std::mem::replace(&mut self.origin, entry.origin.clone());
         let request = entry.request.as_ref().map_or(Uuid::nil(), |request| request.id);
-        let doubt = okno_domain::with_kind!(this.kind, E => self.take_in::<E>(&this, &Told { office, entry, repeated, now_ms }, request));
+        let warning = okno_domain::with_kind!(this.kind, E => self.take_in::<E>(&this, &SyncedEntry { office, entry, repeated, now_ms }, request));
         (self.now_ms, self.origin) = (now_ms, caller);
         self.deliver();
-        doubt
+        warning
     }
 
-    fn take_in<E: Registered>(&mut self, this: &EntityRef, told: &Told<'_>, request: Uuid) -> Option<Doubt> {
+    fn take_in<E: Registered>(
+        &mut self,
+        this: &EntityRef,
+        told: &SyncedEntry<'_>,
+        request: Uuid,
+    ) -> Option<Warning> {
         let state = self.held::<E>(&this.id).state.clone();
-        let retelling = match state.retell(told, &self.context(this, request, &self.directory.state)) {
+        let retelling = match state.replay(told, &self.context(this, request, &self.directory.state)) {
             Ok(retelling) => retelling,
-            Err(refusal) => return Some(Doubt::refused(refusal)),
+            Err(refusal) => return Some(Warning::refused(refusal)),
         };
         let decision = retelling.decision;
-        if retelling.doubt.as_ref().is_some_and(|doubt| !doubt.stands) {
+        if retelling.warning.as_ref().is_some_and(|warning| !warning.stands) {
             assert!(
                 decision.events.is_empty() && decision.sends.is_empty(),
                 "it does not stand, and yet acts"
             );
         }
         self.commit(this, decision, &retelling.command.as_ref().map_or(Input::Timer, Input::Command));
-        retelling.doubt
+        retelling.warning
     }
 }
 
-impl Apart {
+impl Partition {
     /// Takes the office offline. The cluster's queue does not know that yet.
     pub fn of(mut cluster: World) -> Self {
         assert_eq!(cluster.level, level::OFFICES);
@@ -120,9 +130,9 @@ impl Apart {
         office.forget_requests(1);
         office.timers.retain(|(entity, _), _| entity.kind == Kind::Queue);
         let block = Message::BlockGiven { series: 1, from: 900 * BLOCK, to: 901 * BLOCK };
-        office.tell_queue((Kind::Directory, okno_domain::directory::ENTITY_ID), block);
-        office.say_alone(false);
-        office.alone = Some(Vec::new());
+        office.send_to_queue((Kind::Directory, okno_domain::directory::ENTITY_ID), block);
+        office.set_offline(false);
+        office.offline = Some(Vec::new());
         Self { cluster, office, repeated: BTreeSet::new() }
     }
 
@@ -161,27 +171,27 @@ impl Apart {
 
     /// Takes the office's unsynced journal entries.
     pub fn journal(&mut self) -> Vec<Entry> {
-        self.office.alone.replace(Vec::new()).unwrap_or_default()
+        self.office.offline.replace(Vec::new()).unwrap_or_default()
     }
 
     /// Restores the link and replays the journal. Returns the warnings.
-    pub fn reunite(&mut self) -> Vec<Doubt> {
+    pub fn reunite(&mut self) -> Vec<Warning> {
         self.wait(0);
-        self.cluster.say_alone(true);
-        let mut doubts = Vec::new();
+        self.cluster.set_offline(true);
+        let mut warnings = Vec::new();
         for entry in self.journal() {
             let repeated = entry.request.as_ref().is_some_and(|request| self.repeated.contains(&request.id));
-            doubts.extend(self.cluster.retell(OFFICE, &entry, repeated));
+            warnings.extend(self.cluster.replay(OFFICE, &entry, repeated));
             // Fire any due timers between entries.
             self.cluster.advance_to(self.cluster.now_ms);
         }
-        self.cluster.say_alone(false);
-        doubts
+        self.cluster.set_offline(false);
+        warnings
     }
 
     /// Syncs like `reunite`, but returns only each warning's kind and whether its entry was applied.
-    pub fn whys(&mut self) -> Vec<(Why, bool)> {
-        self.reunite().iter().map(|doubt| (doubt.why, doubt.stands)).collect()
+    pub fn conflicts(&mut self) -> Vec<(ConflictKind, bool)> {
+        self.reunite().iter().map(|warning| (warning.why, warning.stands)).collect()
     }
 }
 
@@ -197,7 +207,7 @@ impl World {
     }
 
     /// Returns [`World::with_office`] at the feature level that supports office servers.
-    pub fn with_machine() -> Self {
+    pub fn with_server() -> Self {
         Self { level: level::OFFICES, ..Self::with_office() }
     }
 

@@ -1,7 +1,7 @@
 //! The queue model's ticket and window states: comparing them with observations, and changing them.
 
-use super::{Decision, Place, Seeing, State, Ticket, Window};
-use crate::history::{Day, Office, Phase, TicketName, TicketSeen, WindowSeen, WindowStand};
+use super::{Decision, Expected, Place, State, Ticket, Window};
+use crate::history::{Day, Office, Phase, TicketName, TicketSeen, WindowSeen, WindowStatus};
 use std::ops::RangeInclusive;
 
 impl Ticket<'_> {
@@ -13,7 +13,7 @@ impl Ticket<'_> {
             && letters.as_str().parse() == Ok(self.number)
     }
 
-    pub(super) fn shows(&self, seen: &TicketSeen) -> bool {
+    pub(super) fn matches(&self, seen: &TicketSeen) -> bool {
         let place = match (&seen.phase, self.place) {
             (Phase::Waiting, Place::Waiting) => true,
             // A postponed ticket may have returned by itself.
@@ -29,25 +29,25 @@ impl Ticket<'_> {
 }
 
 impl Window<'_> {
-    pub(super) fn shows(&self, seen: &WindowSeen) -> bool {
-        let stand = match (self.stand, seen.stand) {
+    pub(super) fn matches(&self, seen: &WindowSeen) -> bool {
+        let status = match (self.stand, seen.stand) {
             // The end of the break was never observed.
-            (WindowStand::Break { until_ms: 0 }, WindowStand::Break { .. }) => true,
+            (WindowStatus::Break { until_ms: 0 }, WindowStatus::Break { .. }) => true,
             (own, seen) => own == seen,
         };
-        self.number == seen.number && self.day == seen.day && stand
+        self.number == seen.number && self.day == seen.day && status
     }
 }
 
 impl<'a> State<'a> {
-    pub(super) fn stand(&self, window: &str, day: Day) -> Option<WindowStand> {
+    pub(super) fn status(&self, window: &str, day: Day) -> Option<WindowStatus> {
         let known = self.windows.iter().find(|known| known.number == window && known.day == day);
         known.map(|known| known.stand)
     }
 
     /// Returns true if the window is staffed on this day, meaning open or on a break.
-    pub(super) fn works(&self, window: &str, day: Day) -> bool {
-        self.stand(window, day).is_some_and(|stand| stand != WindowStand::Closed)
+    pub(super) fn is_staffed(&self, window: &str, day: Day) -> bool {
+        self.status(window, day).is_some_and(|status| status != WindowStatus::Closed)
     }
 
     pub(super) fn held_by(&self, window: &str, day: Day) -> bool {
@@ -78,7 +78,7 @@ pub(super) fn receives(
 ) -> Result<(), &'static str> {
     if !office.windows.contains_key(window) {
         Err("WINDOW_UNKNOWN")
-    } else if state.stand(window, day) == Some(WindowStand::Closed) {
+    } else if state.status(window, day) == Some(WindowStatus::Closed) {
         Err("WINDOW_CLOSED")
     } else {
         Ok(())
@@ -122,7 +122,7 @@ pub(super) fn ahead(
 /// Calls a ticket to a window, which also opens the window.
 pub(super) fn call<'a>(state: &State<'a>, ticket: Ticket<'a>, window: &'a str, day: Day) -> Decision<'a> {
     let mut open = state.clone();
-    open.put(Window { number: window, day, stand: WindowStand::Open });
+    open.put(Window { number: window, day, stand: WindowStatus::Open });
     changed(&open, ticket, Ticket { calls: 1, place: Place::Called(window), ..ticket })
 }
 
@@ -133,5 +133,5 @@ pub(super) fn changed<'a>(state: &State<'a>, before: Ticket<'a>, after: Ticket<'
             *own = after;
         }
     }
-    Decision::Done(next, Seeing::Ticket(after))
+    Decision::Done(next, Expected::Ticket(after))
 }

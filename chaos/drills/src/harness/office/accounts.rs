@@ -87,7 +87,7 @@ fn behalf(server: &Desk, session: &str) -> Desk {
 
 /// Creates an account. A person's initial password is changed to [`PASSWORD`], and a device is enrolled.
 pub async fn account(cluster: &Cluster, kind: AccountKind, id: &str) -> Account {
-    queue::levelled(cluster).await;
+    queue::wait_level(cluster).await;
     let person = kind == AccountKind::Operator;
     let password = if person { FIRST_PASSWORD.to_owned() } else { okno_client::new_code(8) };
     let put = proto::PutAccountRequest {

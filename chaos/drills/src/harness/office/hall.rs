@@ -9,7 +9,7 @@ use proto::AccountKind;
 use std::time::Duration;
 
 /// The call deadline, long enough to outlast a restart of the office server.
-const PATIENCE: Duration = Duration::from_secs(120);
+const CALL_WITHIN: Duration = Duration::from_secs(120);
 
 #[derive(Debug, Clone)]
 pub struct Hall {
@@ -30,7 +30,7 @@ pub struct Window {
 
 impl Hall {
     /// Creates an office with two kiosks, in the same time zone as the other offices.
-    pub async fn furnish(cluster: &Cluster, code: &str, windows: usize) -> Self {
+    pub async fn create(cluster: &Cluster, code: &str, windows: usize) -> Self {
         let mut hall = Self { office: code.to_owned(), kiosks: Vec::new(), officers: Vec::new() };
         let kiosks: Vec<String> = (1..=2).map(|n| format!("hall-{code}-{n}")).collect();
         let office = proto::Office {
@@ -78,7 +78,7 @@ impl Hall {
     /// Signs everybody in through the web server of an office server or of the cluster, and returns the
     /// windows.
     pub async fn windows(&self, server: &Desk) -> Vec<Window> {
-        let settings = Settings { deadline: PATIENCE, ..server.client.settings().clone() };
+        let settings = Settings { deadline: CALL_WITHIN, ..server.client.settings().clone() };
         let server = Desk { client: Client::new(settings).expect("they served another client") };
         let mut windows = Vec::new();
         for (n, officer) in self.officers.iter().enumerate() {

@@ -29,26 +29,26 @@ pub fn namespaces_here() -> bool {
     [Need::Root, Need::TrafficControl].into_iter().all(|need| need.missing().is_none())
 }
 
-pub struct Line {
-    shared: Arc<proxy::Line>,
+pub struct WanLink {
+    shared: Arc<proxy::Link>,
     to_nodes: Vec<Proxy>,
-    to_machine: Vec<Proxy>,
+    to_server: Vec<Proxy>,
     wire: Option<Wire>,
 }
 
-impl Line {
+impl WanLink {
     /// Creates a link to the cluster. With `namespace`, it runs over a veth pair on which the kernel drops
     /// and delays real packets, which needs root.
     pub(super) async fn to(cluster: &Cluster, namespace: bool) -> Self {
         let wire = namespace.then(Wire::lay);
         let (host, sockets): (_, Dial) = match &wire {
             Some(wire) => {
-                answer_at(cluster, End::Far.address()).await;
+                add_node_address(cluster, End::Far.address()).await;
                 (End::Far.address(), wire.sockets(End::Far))
             }
             None => (Ipv4Addr::LOCALHOST, Arc::new(TcpSocket::new_v4)),
         };
-        let shared = Arc::new(proxy::Line::shared());
+        let shared = Arc::new(proxy::Link::shared());
         let listen = || {
             let socket = sockets()?;
             socket.set_recv_buffer_size(RECEIVE_BYTES)?;
@@ -61,7 +61,7 @@ impl Line {
             proxy.forward(node.clients);
             to_nodes.push(proxy);
         }
-        Self { shared, to_nodes, to_machine: Vec::new(), wire }
+        Self { shared, to_nodes, to_server: Vec::new(), wire }
     }
 
     /// Returns the addresses at which the office server reaches the nodes.
@@ -71,14 +71,14 @@ impl Line {
 
     /// Assigns a free loopback port to the office server, forwarding it into the namespace if there is one.
     /// Returns its address.
-    pub(super) fn give(&mut self, port: TcpListener) -> SocketAddr {
+    pub(super) fn assign_port(&mut self, port: TcpListener) -> SocketAddr {
         let address = port.local_addr().expect("a bound listener has an address");
         if let Some(wire) = &self.wire {
             port.set_nonblocking(true).expect("a socket that is ours");
             let listener = tokio::net::TcpListener::from_std(port).expect("within a runtime");
             let mut proxy = Proxy::on(listener, Arc::default(), 0);
             proxy.forward_by(wire.sockets(End::Near), address);
-            self.to_machine.push(proxy);
+            self.to_server.push(proxy);
         }
         address
     }
@@ -90,20 +90,20 @@ impl Line {
 
     /// Resets all current and new connections.
     pub fn cut(&self) {
-        self.shared.turn(State::Cut);
+        self.shared.set_state(State::Cut);
     }
 
     /// Silently stops all traffic in both directions.
     pub fn silence(&self) {
         match &self.wire {
             Some(wire) => [End::Far, End::Near].into_iter().for_each(|end| wire.lose(end, true)),
-            None => self.shared.turn(State::Silent),
+            None => self.shared.set_state(State::Silent),
         }
     }
 
     /// Lets requests through but holds back responses.
     pub fn deafen(&self) {
-        self.shared.turn(State::Deaf);
+        self.shared.set_state(State::Deaf);
     }
 
     /// Takes the office server's network interface down. Without a namespace, this is the same as `silence`.
@@ -115,8 +115,8 @@ impl Line {
     }
 
     /// Restores the link, retaining its bandwidth limit.
-    pub fn mend(&self) {
-        self.shared.turn(State::Whole);
+    pub fn restore(&self) {
+        self.shared.set_state(State::Up);
         if let Some(wire) = &self.wire {
             wire.plug(true);
             [End::Far, End::Near].into_iter().for_each(|end| wire.lose(end, false));
@@ -142,7 +142,7 @@ impl Line {
 
 /// Reissues the nodes' certificates with an additional address, and waits until the running nodes present
 /// them.
-async fn answer_at(cluster: &Cluster, host: Ipv4Addr) {
+async fn add_node_address(cluster: &Cluster, host: Ipv4Addr) {
     let (authority, running) = (cluster.authority("clients"), cluster.running());
     for node in &cluster.file.nodes {
         let uri = format!("okno://{}/peer/{}", cluster.file.cluster, node.id);
@@ -153,8 +153,9 @@ async fn answer_at(cluster: &Cluster, host: Ipv4Addr) {
     for node in cluster.file.nodes.iter().filter(|node| running.contains(&node.id)) {
         let renewed = pki::der(&std::fs::read_to_string(&node.server.certificate).expect("just written"));
         eventually("a node's renewed certificate", WITHIN, async || {
-            let shown = pki::presented(&cluster.file, cluster.identity("admin", "dev"), node.clients).await?;
-            if shown == renewed { Ok(()) } else { Err("the old one".to_owned()) }
+            let presented =
+                pki::presented(&cluster.file, cluster.identity("admin", "dev"), node.clients).await?;
+            if presented == renewed { Ok(()) } else { Err("the old one".to_owned()) }
         })
         .await;
     }

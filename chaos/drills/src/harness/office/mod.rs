@@ -1,6 +1,6 @@
 //! A harness for an office server (`okno-office`) connected to a cluster by a breakable WAN link.
 //!
-//! [`Machine`] runs the server, [`Line`] controls its link, and [`Time`] advances the clocks of the cluster
+//! [`OfficeServer`] runs the server, [`WanLink`] controls its link, and [`Time`] advances the clocks of the cluster
 //! and its offices together. [`Hall`] and [`Account`] set up an office's windows, people and devices, and
 //! [`receive`] takes a visitor from the kiosk to the receipt.
 
@@ -13,9 +13,9 @@ mod time;
 
 pub use accounts::{Account, Factor, PASSWORD, account, account_with_factor, board, kiosk, officer};
 pub use hall::{Hall, Window};
-pub use link::{Line, namespaces_here};
+pub use link::{WanLink, namespaces_here};
 pub use reception::{Receipt, apply, apply_by_portal, receipt, receive, serve};
-pub use server::{Machine, PROGRAM, Setup, Status, WITHIN, invite, machines};
+pub use server::{OfficeServer, PROGRAM, Setup, Status, WITHIN, invite, machines};
 pub use time::Time;
 
 use crate::harness::cluster::Cluster;
@@ -29,6 +29,6 @@ pub async fn cluster(nodes: usize) -> (Cluster, Time) {
     cluster.start_all();
     cluster.wait_ready().await;
     cluster.fill().await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     (cluster, time)
 }

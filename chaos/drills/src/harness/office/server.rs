@@ -5,7 +5,7 @@
 //! - Its addresses stay the same across restarts.
 //! - A failing test prints the end of its log.
 
-use super::link::{CERTIFICATES_LAST, Line};
+use super::link::{CERTIFICATES_LAST, WanLink};
 use super::{Account, Time};
 use crate::harness::cluster::{self, Cluster, Pair, STOP_WITHIN};
 use crate::harness::desk::{self, Desk};
@@ -80,11 +80,11 @@ fn count<'de, D: serde::Deserializer<'de>>(from: D) -> Result<u64, D::Error> {
     Option::deserialize(from).map(Option::unwrap_or_default)
 }
 
-pub struct Machine {
+pub struct OfficeServer {
     pub office: String,
     /// The recovery code. It is empty until the server has joined.
     pub recovery: String,
-    /// The generation from the invitation in [`Machine::start`], otherwise 0.
+    /// The generation from the invitation in [`OfficeServer::start`], otherwise 0.
     pub generation: u64,
     pub data: PathBuf,
     pub settings: PathBuf,
@@ -96,7 +96,7 @@ pub struct Machine {
     pub web: SocketAddr,
     pub pages: String,
     process: Option<Process>,
-    pub line: Line,
+    pub link: WanLink,
     folder: PathBuf,
     setup: Setup,
     clock: Option<usize>,
@@ -118,18 +118,21 @@ pub async fn machines(admin: &Desk, office: &str) -> proto::OfficeMachines {
     admin.call(request).await.expect("machines are listed").offices.pop().unwrap_or_default()
 }
 
-impl Machine {
+impl OfficeServer {
     /// Invites, joins and starts an office server, and waits until it could work offline. Its replica
     /// includes the accounts created earlier.
     pub async fn start(cluster: &Cluster, setup: Setup) -> Self {
-        queue::levelled(cluster).await;
+        queue::wait_level(cluster).await;
         let (code, generation) = invite(cluster, &setup.office, setup.reserve).await;
-        let mut machine = Self::prepare(cluster, setup).await;
-        machine.generation = generation;
-        machine.join(&code).await.unwrap_or_else(|said| panic!("the machine did not join: {said}"));
-        machine.run();
-        machine.settled().await;
-        machine
+        let mut office_server = Self::prepare(cluster, setup).await;
+        office_server.generation = generation;
+        office_server
+            .join(&code)
+            .await
+            .unwrap_or_else(|output_text| panic!("the machine did not join: {output_text}"));
+        office_server.run();
+        office_server.settled().await;
+        office_server
     }
 
     /// Creates certificates, settings and a link, without starting the server.
@@ -145,12 +148,12 @@ impl Machine {
             (format!("okno://{name}/office/{}", setup.office), format!("okno://{name}/peer/1"));
         let pair = issue("office", Leaf::client(&own, pki::fresh_serial()));
         let server = issue("server", Leaf::server(&as_node, pki::fresh_serial()));
-        let mut line = Line::to(cluster, setup.namespace).await;
+        let mut link = WanLink::to(cluster, setup.namespace).await;
         if setup.kilobits > 0 {
-            line.narrow(setup.kilobits, Duration::ZERO);
+            link.narrow(setup.kilobits, Duration::ZERO);
         }
-        let [ops, clients, web] = [(); 3].map(|()| line.give(members::free_port()));
-        let machine = Self {
+        let [ops, clients, web] = [(); 3].map(|()| link.assign_port(members::free_port()));
+        let office_server = Self {
             office: setup.office.clone(),
             recovery: String::new(),
             generation: 0,
@@ -162,21 +165,21 @@ impl Machine {
             web,
             pages: format!("http://office.localhost:{}", web.port()),
             process: None,
-            line,
+            link,
             clock: setup.time.as_ref().map(Time::add),
             cluster: name.clone(),
             caller: desk::tls(&cluster.file, cluster.identity("web", "pages")),
             folder,
             setup,
         };
-        machine.write_settings(&server);
-        machine
+        office_server.write_settings(&server);
+        office_server
     }
 
     fn write_settings(&self, server: &Pair) {
         std::fs::write(&self.settings, "").expect("the test's folder is writable");
         self.set("cluster", "name", self.cluster.as_str());
-        self.set("cluster", "nodes", self.line.nodes());
+        self.set("cluster", "nodes", self.link.nodes());
         self.set("office", "code", self.office.as_str());
         self.set("office", "data_dir", path_value(&self.data));
         for (section, pair) in [("cluster.tls", &self.pair), ("clients.tls", server)] {
@@ -206,14 +209,14 @@ impl Machine {
 
     /// Returns a stopped clone with a copy of the data directory and its own link and ports. A running server
     /// is paused during the copy, so the copy is what a power cut would leave.
-    pub async fn copy(&self, cluster: &Cluster) -> Self {
+    pub async fn clone_disk(&self, cluster: &Cluster) -> Self {
         let mut twin = Self::prepare(cluster, self.setup.clone()).await;
         twin.recovery.clone_from(&self.recovery);
         twin.generation = self.generation;
         if let Some(process) = &self.process {
             process.signal(libc::SIGSTOP);
             eventually("the machine stands still", WITHIN, async || {
-                process.stands_still().then_some(()).ok_or(())
+                process.is_stopped().then_some(()).ok_or(())
             })
             .await;
         }
@@ -227,7 +230,7 @@ impl Machine {
     // ---- The process ----
 
     fn launcher(&self) -> Command {
-        let (program, prefix) = (cluster::sibling(PROGRAM), self.line.prefix());
+        let (program, prefix) = (cluster::sibling(PROGRAM), self.link.prefix());
         let mut command = cluster::bare(prefix.first().map_or(program.as_path(), Path::new));
         if let Some((_, rest)) = prefix.split_first() {
             command.args(rest).arg(&program);
@@ -271,14 +274,14 @@ impl Machine {
 
     /// Joins with an invitation code. Returns the recovery code, or the program's output as an error.
     pub async fn join(&mut self, code: &str) -> Result<String, String> {
-        let said = said(&self.command(&["join", "--code", code]).await)?;
+        let said = output_text(&self.command(&["join", "--code", code]).await)?;
         said.lines().last().unwrap_or_default().trim().clone_into(&mut self.recovery);
         Ok(self.recovery.clone())
     }
 
     /// Unlocks the running server with a recovery code. The error is the program's output.
     pub async fn unlock(&self, code: &str) -> Result<(), String> {
-        said(&self.command_with(&["unlock"], &format!("{code}\n")).await).map(drop)
+        output_text(&self.command_with(&["unlock"], &format!("{code}\n")).await).map(drop)
     }
 
     /// Kills the server with SIGKILL and waits for it to exit.
@@ -309,7 +312,9 @@ impl Machine {
         self.process = None;
         self.run();
         self.wait("locked").await;
-        self.unlock(&self.recovery).await.unwrap_or_else(|said| panic!("it stays locked: {said}"));
+        self.unlock(&self.recovery)
+            .await
+            .unwrap_or_else(|output_text| panic!("it stays locked: {output_text}"));
         self.until("the machine is open", |status| status.state != "locked").await;
     }
 
@@ -337,10 +342,10 @@ impl Machine {
 
     /// Waits up to [`WITHIN`] for the status to satisfy `holds`. Panics on timeout.
     pub async fn until(&self, what: &str, holds: impl Fn(&Status) -> bool) -> Status {
-        self.within(WITHIN, what, holds).await.unwrap_or_else(|objection| panic!("{objection}"))
+        self.within(WITHIN, what, holds).await.unwrap_or_else(|error| panic!("{error}"))
     }
 
-    /// Like [`Machine::until`], but with a given timeout, after which it returns an error with the last
+    /// Like [`OfficeServer::until`], but with a given timeout, after which it returns an error with the last
     /// status.
     pub async fn within(
         &self,
@@ -385,23 +390,23 @@ impl Machine {
     fn memory(&self, name: &str) -> u64 {
         let id = self.process.as_ref().expect("a running machine").id();
         let text = std::fs::read_to_string(format!("/proc/{id}/status")).expect("it runs");
-        let line = text.lines().find_map(|line| line.strip_prefix(name)).expect("it runs");
-        line.trim().trim_end_matches(" kB").parse::<u64>().expect("a number of KiB") * 1_024
+        let link = text.lines().find_map(|link| link.strip_prefix(name)).expect("it runs");
+        link.trim().trim_end_matches(" kB").parse::<u64>().expect("a number of KiB") * 1_024
     }
 
     // ---- The cluster's view of the server ----
 
     /// Returns the number of journal entries of this server's generation that the cluster has synced.
-    pub async fn told(&self, cluster: &Cluster) -> u64 {
+    pub async fn synced(&self, cluster: &Cluster) -> u64 {
         let machines = machines(&cluster.admin(), &self.office).await.machines;
         machines.iter().find(|one| one.generation == self.generation).map_or(0, |own| own.told)
     }
 
     /// Waits until the cluster has synced more than `before` entries.
-    pub async fn tells_beyond(&self, cluster: &Cluster, before: u64) -> u64 {
-        eventually("a telling", WITHIN, async || match self.told(cluster).await {
-            told if told > before => Ok(told),
-            told => Err(told),
+    pub async fn wait_synced(&self, cluster: &Cluster, before: u64) -> u64 {
+        eventually("a telling", WITHIN, async || match self.synced(cluster).await {
+            synced if synced > before => Ok(synced),
+            synced => Err(synced),
         })
         .await
     }
@@ -420,7 +425,7 @@ impl Machine {
 }
 
 /// Returns the standard output of a successful command, or all its output as an error.
-fn said(output: &Output) -> Result<String, String> {
+fn output_text(output: &Output) -> Result<String, String> {
     let (out, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     if output.status.success() {
         Ok(out.into_owned())
@@ -429,7 +434,7 @@ fn said(output: &Output) -> Result<String, String> {
     }
 }
 
-impl Drop for Machine {
+impl Drop for OfficeServer {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let text = self.log();

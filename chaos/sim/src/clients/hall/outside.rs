@@ -4,34 +4,34 @@
 
 use super::Hall;
 use crate::{
-    clients::{caller::Asked, fixtures, places},
+    clients::{caller::CallRequest, fixtures, places},
     port::Action,
 };
 use okno_domain::{
     entity::Principal,
     queue::{
-        Command, Destination, OutsideEvent, OutsideHappened, Purpose, TicketState, external::OutsideName,
+        Command, Destination, ExternalEvent, ExternalEventKind, Purpose, TicketState, external::ExternalName,
     },
     registry::AnyCommand,
 };
 
 /// The maximum number of external visitors in a run.
 const VISITORS_MAX: u64 = 24;
-const TOLD_MAX: usize = 24;
+const REPORTED_MAX: usize = 24;
 
 #[derive(Default)]
-pub(super) struct Book {
+pub(super) struct OutsideState {
     visitors: u64,
     events: u64,
     /// The events reported so far, oldest first, retained for repeating.
-    told: Vec<OutsideEvent>,
+    reported: Vec<ExternalEvent>,
 }
 
 impl Hall {
     /// Reports the next event, which is either new or a repeat.
-    pub(super) fn tell(&mut self, at: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
+    pub(super) fn report_outside(&mut self, at: usize, now: u64, wall_ms: i64, out: &mut Vec<Action>) {
         let again = self.actors[at].caller.random.percent(20);
-        let known = self.actors[at].caller.random.one_of(&self.outside.told).cloned();
+        let known = self.actors[at].caller.random.one_of(&self.outside.reported).cloned();
         let mut event = match known.filter(|_| again) {
             Some(event) => event,
             None => self.new_event(at, wall_ms),
@@ -43,23 +43,23 @@ impl Hall {
             2 | 3 => office = fixtures::OFFICES[random.index(fixtures::OFFICES.len())],
             4 => "another".clone_into(&mut event.system),
             // A repeated id identifies the same event, whatever its content.
-            5 | 6 if again => event.happened = OutsideHappened::Left,
+            5 | 6 if again => event.happened = ExternalEventKind::Left,
             _ => {}
         }
         if !again {
-            if self.outside.told.len() >= TOLD_MAX {
-                self.outside.told.remove(0);
+            if self.outside.reported.len() >= REPORTED_MAX {
+                self.outside.reported.remove(0);
             }
-            self.outside.told.push(event.clone());
+            self.outside.reported.push(event.clone());
         }
         let caller = &mut self.actors[at].caller;
         let principal = Principal { kind: "connector".into(), id: speaker.into() };
         let request = caller.request(wall_ms);
         let command = AnyCommand::Queue(Command::Outside(event));
-        caller.call(Asked::new(principal, places::queue(office), command, request), now, out);
+        caller.call(CallRequest::new(principal, places::queue(office), command, request), now, out);
     }
 
-    fn new_event(&mut self, at: usize, at_ms: i64) -> OutsideEvent {
+    fn new_event(&mut self, at: usize, at_ms: i64) -> ExternalEvent {
         self.outside.events += 1;
         let random = &mut self.actors[at].caller.random;
         let more = self.outside.visitors < VISITORS_MAX && random.percent(30);
@@ -67,7 +67,7 @@ impl Hall {
             self.outside.visitors += 1;
             let service = fixtures::SERVICES[random.index(2)].to_owned();
             let category = if random.percent(20) { fixtures::CATEGORY } else { "" };
-            let happened = OutsideHappened::Registered {
+            let happened = ExternalEventKind::Registered {
                 purpose: Purpose::Apply,
                 service,
                 category: category.to_owned(),
@@ -80,12 +80,12 @@ impl Hall {
             (ticket, happened)
         };
         let id = format!("e{}", self.outside.events);
-        OutsideEvent { system: places::OUTSIDE.0.to_owned(), id, ticket, at_ms, happened }
+        ExternalEvent { system: places::OUTSIDE.0.to_owned(), id, ticket, at_ms, happened }
     }
 
     /// Chooses a visitor's next event, usually one that fits the ticket's known state.
-    fn next_of(&mut self, at: usize, ticket: &str) -> OutsideHappened {
-        let named = |name: &OutsideName| name.system == places::OUTSIDE.0 && name.number == ticket;
+    fn next_of(&mut self, at: usize, ticket: &str) -> ExternalEventKind {
+        let named = |name: &ExternalName| name.system == places::OUTSIDE.0 && name.number == ticket;
         let known = self.tickets.iter().rev().find(|known| known.outside.as_ref().is_some_and(named));
         let state = known.map(|known| known.state.clone());
         let random = &mut self.actors[at].caller.random;
@@ -98,22 +98,22 @@ impl Hall {
         let odd = random.percent(12);
         match state {
             Some(TicketState::Called { .. }) if !odd => match draw {
-                0..=49 => OutsideHappened::Begun { window },
-                50..=61 => OutsideHappened::PutOff { window, minutes: 1 },
-                62..=71 => OutsideHappened::CalledAgain { window },
-                72..=79 => OutsideHappened::DidNotCome { window },
-                80..=87 => OutsideHappened::Redirected { window, to: Destination::Window(some) },
-                88..=95 => OutsideHappened::Returned { window },
-                _ => OutsideHappened::Left,
+                0..=49 => ExternalEventKind::Begun { window },
+                50..=61 => ExternalEventKind::PutOff { window, minutes: 1 },
+                62..=71 => ExternalEventKind::CalledAgain { window },
+                72..=79 => ExternalEventKind::DidNotCome { window },
+                80..=87 => ExternalEventKind::Redirected { window, to: Destination::Window(some) },
+                88..=95 => ExternalEventKind::Returned { window },
+                _ => ExternalEventKind::Left,
             },
-            Some(TicketState::InService { .. }) if !odd => OutsideHappened::Finished { window },
-            Some(TicketState::PutOff { .. }) if !odd => OutsideHappened::CameBack,
+            Some(TicketState::InService { .. }) if !odd => ExternalEventKind::Finished { window },
+            Some(TicketState::PutOff { .. }) if !odd => ExternalEventKind::CameBack,
             _ => match draw {
-                0..=69 => OutsideHappened::Called { window },
-                70..=79 => OutsideHappened::Begun { window },
-                80..=89 => OutsideHappened::Finished { window },
-                90..=94 => OutsideHappened::CameBack,
-                _ => OutsideHappened::Left,
+                0..=69 => ExternalEventKind::Called { window },
+                70..=79 => ExternalEventKind::Begun { window },
+                80..=89 => ExternalEventKind::Finished { window },
+                90..=94 => ExternalEventKind::CameBack,
+                _ => ExternalEventKind::Left,
             },
         }
     }

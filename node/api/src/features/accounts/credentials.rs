@@ -16,16 +16,16 @@ use totp_rs::{Algorithm as CodeAlgorithm, TOTP};
 const MEMORY_KIB: u32 = 19 * 1_024;
 const PASSES: u32 = 2;
 /// The length of the password verifier, in bytes.
-const PROOF: usize = 32;
+const VERIFIER_BYTES: usize = 32;
 /// The length of the authenticator's secret, in bytes (RFC 4226 recommends 20).
-pub const SECRET: usize = 20;
+pub const SECRET_BYTES: usize = 20;
 /// The number of recovery codes that a second factor has.
-pub const RECOVERY: usize = 10;
+pub const RECOVERY_CODES: usize = 10;
 /// The length of a recovery code's digest, in bytes.
-const DIGEST: usize = 16;
-const SEALED: usize = SECRET + RECOVERY * DIGEST;
+const DIGEST_BYTES: usize = 16;
+const SEALED_BYTES: usize = SECRET_BYTES + RECOVERY_CODES * DIGEST_BYTES;
 /// The validity period of one authenticator code, in seconds (RFC 6238).
-const PERIOD: u64 = 30;
+const PERIOD_SECONDS: u64 = 30;
 
 /// A credential record, which is stored as JSON.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,7 +36,7 @@ struct Record {
     #[serde(with = "hex")]
     salt: [u8; 16],
     #[serde(with = "hex")]
-    proof: [u8; PROOF],
+    proof: [u8; VERIFIER_BYTES],
     /// The encrypted secrets of the second factor, or empty if there is none.
     #[serde(with = "hex")]
     sealed: Vec<u8>,
@@ -44,15 +44,15 @@ struct Record {
 
 /// The secrets of a second factor.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Factor {
-    secret: [u8; SECRET],
+pub struct SecondFactor {
+    secret: [u8; SECRET_BYTES],
     /// The digests of the recovery codes. A used code's digest is all zeros.
-    recovery: [[u8; DIGEST]; RECOVERY],
+    recovery: [[u8; DIGEST_BYTES]; RECOVERY_CODES],
 }
 
 /// The second-factor code that the user's input matched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Proof {
+pub enum CodeMatch {
     /// The authenticator's code for this time period.
     Period(u64),
     /// The recovery code with this index.
@@ -60,12 +60,12 @@ pub enum Proof {
 }
 
 /// Creates the record for a password and an optional second factor. Takes tens of milliseconds.
-pub fn seal(password: &str, factor: Option<&Factor>) -> Vec<u8> {
+pub fn seal(password: &str, factor: Option<&SecondFactor>) -> Vec<u8> {
     let mut salt = [0; 16];
     OsRng.fill_bytes(&mut salt);
     let (proof, pad) =
         derive(password, &salt, MEMORY_KIB, PASSES).expect("the constants are within Argon2's bounds");
-    let sealed = factor.map(|factor| apply(&pad, &factor.bytes())).unwrap_or_default();
+    let sealed = factor.map(|factor| xor(&pad, &factor.bytes())).unwrap_or_default();
     let record = Record { form: 1, memory_kib: MEMORY_KIB, passes: PASSES, salt, proof, sealed };
     serde_json::to_vec(&record).expect("numbers and texts")
 }
@@ -73,7 +73,7 @@ pub fn seal(password: &str, factor: Option<&Factor>) -> Vec<u8> {
 /// Verifies a password and decrypts the second factor. Returns `None` if the password is wrong or the record
 /// is malformed, and `Some(None)` if the password is correct and there is no second factor. Takes tens of
 /// milliseconds.
-pub fn open(record: &[u8], password: &str) -> Option<Option<Factor>> {
+pub fn open(record: &[u8], password: &str) -> Option<Option<SecondFactor>> {
     let record: Record = serde_json::from_slice(record).ok()?;
     let (proof, pad) = derive(password, &record.salt, record.memory_kib, record.passes)?;
     // Comparing digests instead of the values keeps the timing from revealing anything about the password.
@@ -83,46 +83,51 @@ pub fn open(record: &[u8], password: &str) -> Option<Option<Factor>> {
     if record.sealed.is_empty() {
         Some(None)
     } else {
-        Factor::of_bytes(&apply(&pad, &record.sealed)).map(Some)
+        SecondFactor::from_bytes(&xor(&pad, &record.sealed)).map(Some)
     }
 }
 
 /// Spends as much time as a password check, so that response times do not reveal which accounts exist.
-pub fn pretend(password: &str) {
+pub fn dummy_check(password: &str) {
     let _ = derive(password, &[0; 16], MEMORY_KIB, PASSES);
 }
 
-fn derive(password: &str, salt: &[u8], memory_kib: u32, passes: u32) -> Option<([u8; PROOF], [u8; SEALED])> {
-    let mut out = [0; PROOF + SEALED];
+fn derive(
+    password: &str,
+    salt: &[u8],
+    memory_kib: u32,
+    passes: u32,
+) -> Option<([u8; VERIFIER_BYTES], [u8; SEALED_BYTES])> {
+    let mut out = [0; VERIFIER_BYTES + SEALED_BYTES];
     let params = Params::new(memory_kib, passes, 1, Some(out.len())).ok()?;
     Argon2::new(Algorithm::Argon2id, Version::V0x13, params)
         .hash_password_into(password.as_bytes(), salt, &mut out)
         .ok()?;
-    let (proof, pad) = out.split_at(PROOF);
+    let (proof, pad) = out.split_at(VERIFIER_BYTES);
     Some((proof.try_into().ok()?, pad.try_into().ok()?))
 }
 
-fn apply(pad: &[u8; SEALED], bytes: &[u8]) -> Vec<u8> {
+fn xor(pad: &[u8; SEALED_BYTES], bytes: &[u8]) -> Vec<u8> {
     bytes.iter().zip(pad).map(|(byte, pad)| byte ^ pad).collect()
 }
 
 /// Hashes a recovery code, ignoring separators and letter case.
-fn digest(code: &str) -> [u8; DIGEST] {
+fn digest(code: &str) -> [u8; DIGEST_BYTES] {
     let bare: String =
         code.chars().filter(char::is_ascii_alphanumeric).map(|c| c.to_ascii_uppercase()).collect();
-    Sha256::digest(bare.as_bytes())[..DIGEST].try_into().expect("half a digest")
+    Sha256::digest(bare.as_bytes())[..DIGEST_BYTES].try_into().expect("half a digest")
 }
 
-impl Factor {
-    pub fn new(secret: [u8; SECRET], codes: &[String; RECOVERY]) -> Self {
+impl SecondFactor {
+    pub fn new(secret: [u8; SECRET_BYTES], codes: &[String; RECOVERY_CODES]) -> Self {
         Self { secret, recovery: std::array::from_fn(|at| digest(&codes[at])) }
     }
 
     /// Returns the factor without its used recovery codes. `used` has one bit per code.
     pub fn without(mut self, used: u32) -> Self {
-        for (place, digest) in self.recovery.iter_mut().enumerate() {
-            if used & (1 << place) != 0 {
-                *digest = [0; DIGEST];
+        for (index, digest) in self.recovery.iter_mut().enumerate() {
+            if used & (1 << index) != 0 {
+                *digest = [0; DIGEST_BYTES];
             }
         }
         self
@@ -130,28 +135,28 @@ impl Factor {
 
     /// Checks an authenticator code or a recovery code at the given time, and returns what it matched. The
     /// clocks may differ by one period.
-    pub fn check(&self, code: &str, now_seconds: u64) -> Option<Proof> {
+    pub fn check(&self, code: &str, now_seconds: u64) -> Option<CodeMatch> {
         let digits: String = code.chars().filter(|c| !c.is_whitespace() && *c != '-').collect();
         if digits.len() == 6 && digits.bytes().all(|byte| byte.is_ascii_digit()) {
-            let codes = TOTP::new(CodeAlgorithm::SHA1, 6, 1, PERIOD, self.secret.to_vec()).ok()?;
-            let now = now_seconds / PERIOD;
+            let codes = TOTP::new(CodeAlgorithm::SHA1, 6, 1, PERIOD_SECONDS, self.secret.to_vec()).ok()?;
+            let now = now_seconds / PERIOD_SECONDS;
             return (now.saturating_sub(1)..=now + 1)
-                .find(|period| codes.generate(period * PERIOD) == digits)
-                .map(Proof::Period);
+                .find(|period| codes.generate(period * PERIOD_SECONDS) == digits)
+                .map(CodeMatch::Period);
         }
         let typed = digest(code);
-        let place = self.recovery.iter().position(|digest| *digest == typed)?;
-        u8::try_from(place).ok().map(Proof::Recovery)
+        let index = self.recovery.iter().position(|digest| *digest == typed)?;
+        u8::try_from(index).ok().map(CodeMatch::Recovery)
     }
 
     fn bytes(&self) -> Vec<u8> {
         self.secret.iter().chain(self.recovery.as_flattened()).copied().collect()
     }
 
-    fn of_bytes(bytes: &[u8]) -> Option<Self> {
-        let (secret, rest) = bytes.split_at_checked(SECRET)?;
-        let mut recovery = [[0; DIGEST]; RECOVERY];
-        for (digest, part) in recovery.iter_mut().zip(rest.chunks_exact(DIGEST)) {
+    fn from_bytes(bytes: &[u8]) -> Option<Self> {
+        let (secret, rest) = bytes.split_at_checked(SECRET_BYTES)?;
+        let mut recovery = [[0; DIGEST_BYTES]; RECOVERY_CODES];
+        for (digest, part) in recovery.iter_mut().zip(rest.chunks_exact(DIGEST_BYTES)) {
             digest.copy_from_slice(part);
         }
         Some(Self { secret: secret.try_into().ok()?, recovery })
@@ -162,8 +167,8 @@ impl Factor {
 mod tests {
     use super::*;
 
-    fn factor() -> Factor {
-        Factor::new(*b"12345678901234567890", &std::array::from_fn(|n| format!("ABCDE-0000{n}")))
+    fn factor() -> SecondFactor {
+        SecondFactor::new(*b"12345678901234567890", &std::array::from_fn(|n| format!("ABCDE-0000{n}")))
     }
 
     #[test]
@@ -182,23 +187,23 @@ mod tests {
     fn codes_are_those_of_the_standard() {
         // RFC 6238, appendix B: SHA-1, the last six of eight digits.
         for (seconds, code) in [(59, "287082"), (1_111_111_109, "081804"), (20_000_000_000, "353130")] {
-            assert_eq!(factor().check(code, seconds), Some(Proof::Period(seconds / 30)));
+            assert_eq!(factor().check(code, seconds), Some(CodeMatch::Period(seconds / 30)));
             assert_eq!(
                 factor().check(code, seconds + 30),
-                Some(Proof::Period(seconds / 30)),
+                Some(CodeMatch::Period(seconds / 30)),
                 "a slow telephone"
             );
             assert_eq!(factor().check(code, seconds + 90), None);
         }
-        assert_eq!(factor().check("287 082", 59), Some(Proof::Period(1)), "as authenticators show it");
+        assert_eq!(factor().check("287 082", 59), Some(CodeMatch::Period(1)), "as authenticators show it");
     }
 
     #[test]
     fn recovery_codes_are_read_as_people_type_them() {
-        assert_eq!(factor().check("abcde 00003", 0), Some(Proof::Recovery(3)));
-        assert_eq!(factor().check("ABCDE00003", 0), Some(Proof::Recovery(3)));
+        assert_eq!(factor().check("abcde 00003", 0), Some(CodeMatch::Recovery(3)));
+        assert_eq!(factor().check("ABCDE00003", 0), Some(CodeMatch::Recovery(3)));
         assert_eq!(factor().without(1 << 3).check("ABCDE-00003", 0), None);
-        assert_eq!(factor().without(1 << 3).check("ABCDE-00004", 0), Some(Proof::Recovery(4)));
+        assert_eq!(factor().without(1 << 3).check("ABCDE-00004", 0), Some(CodeMatch::Recovery(4)));
         assert_eq!(factor().check("", 0), None);
     }
 }

@@ -5,9 +5,9 @@
 pub(crate) mod credentials;
 pub mod esia;
 
-use self::credentials::{Factor, Proof, RECOVERY, SECRET};
+use self::credentials::{CodeMatch, RECOVERY_CODES, SECRET_BYTES, SecondFactor};
 use crate::{
-    attempts::Tries,
+    attempts::AttemptLimiter,
     backend::{Backend, WriteRequest},
     failure::Failure,
     features::directory,
@@ -40,24 +40,24 @@ const PASSWORD_CHARACTERS: std::ops::RangeInclusive<usize> = 10..=200;
 const CODE_CHARACTERS: std::ops::RangeInclusive<usize> = 8..=64;
 /// The maximum number of wrong passwords per IP address per hour. An office of a hundred people may share one
 /// address.
-const TRIES_OF_ADDRESS: u32 = 100;
+const ATTEMPTS_PER_ADDRESS: u32 = 100;
 /// The maximum number of concurrent password checks. Each takes a core and 19 MiB for tens of milliseconds.
 const CHECKS_MAX: usize = 2;
 /// The maximum number of times per idle timeout that a session's last-use time is updated.
-const MARKS_OF_IDLE: i64 = 20;
-const OWN_COMMAND_WITHIN: Duration = Duration::from_secs(5);
+const TOUCHES_PER_IDLE: i64 = 20;
+const INTERNAL_COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 
-struct Shared {
+struct Authenticator {
     sessions: Arc<Sessions>,
     idle_ms: i64,
-    tries: Tries,
+    attempts: AttemptLimiter,
     checks: Arc<Semaphore>,
 }
 
 /// A permit to check passwords. Its holder reads the account, checks the password and records a failure
 /// before releasing it, so concurrent attempts get no more guesses than sequential ones. A hash computation
 /// keeps the permit until it finishes, even if its caller has gone.
-type Turn = Arc<OwnedSemaphorePermit>;
+type CheckPermit = Arc<OwnedSemaphorePermit>;
 
 fn holder_of(kind: i32) -> Result<Holder, Failure> {
     Ok(match v1::AccountKind::try_from(kind) {
@@ -80,19 +80,19 @@ fn kind_of(holder: Holder) -> v1::AccountKind {
 
 /// Returns an account id as the directory spells it. A person's id is normalized, because people and phone
 /// keyboards often capitalize its first letter.
-fn known(backend: &Backend, holder: Holder, id: String) -> String {
-    if holder == Holder::Operator { backend.person_typed(&id) } else { id }
+fn canonical_id(backend: &Backend, holder: Holder, id: String) -> String {
+    if holder == Holder::Operator { backend.resolve_person(&id) } else { id }
 }
 
 fn target(holder: Holder, id: &str) -> EntityRef {
     EntityRef { kind: Kind::Account, id: account_id(holder, id) }
 }
 
-fn wrong() -> Failure {
+fn sign_in_wrong() -> Failure {
     Failure::Refused(refuse(SIGN_IN_WRONG))
 }
 
-fn no_secret() -> Failure {
+fn invalid_secret() -> Failure {
     Failure::field("secret", "ожидаются 64 шестнадцатеричные цифры", "expected 64 hexadecimal digits")
 }
 
@@ -109,32 +109,32 @@ fn expect_length(path: &str, text: &str, range: std::ops::RangeInclusive<usize>)
 }
 
 /// An account with its credential record and that record's number.
-struct Held {
+struct Credentials {
     account: Account,
     number: u64,
     record: Vec<u8>,
 }
 
-impl Shared {
+impl Authenticator {
     /// Loads an account and its credential record. Returns `None` if either is missing, in which case nobody
     /// can sign in to it.
-    fn held(&self, backend: &Backend, holder: Holder, id: &str) -> Result<Option<Held>, Failure> {
+    fn stored(&self, backend: &Backend, holder: Holder, id: &str) -> Result<Option<Credentials>, Failure> {
         let read = || {
             let snapshot = backend.query.snapshot()?;
             let Some(account) = snapshot.entity::<Account>(&account_id(holder, id))? else { return Ok(None) };
             let Some(body) = account.value.head().record.clone() else { return Ok(None) };
             let record = snapshot.body(&body)?;
-            Ok(record.map(|record| Held {
+            Ok(record.map(|record| Credentials {
                 account: account.value,
                 number: body.number,
                 record: record.to_vec(),
             }))
         };
-        let held: Result<Option<Held>, okno_storage::error::StorageError> = read();
-        held.map_err(|error| backend.unreadable(error))
+        let stored: Result<Option<Credentials>, okno_storage::error::StorageError> = read();
+        stored.map_err(|error| backend.storage_failure(error))
     }
 
-    async fn turn(&self) -> Result<Turn, Failure> {
+    async fn permit(&self) -> Result<CheckPermit, Failure> {
         let permit = self.checks.clone().acquire_owned().await;
         permit.map(Arc::new).map_err(|_| Failure::Internal { detail: "closed".into() })
     }
@@ -142,13 +142,13 @@ impl Shared {
     /// Runs CPU-heavy `work` on a blocking thread, and holds the permit until it finishes.
     async fn work<T: Send + 'static>(
         &self,
-        turn: &Turn,
+        permit: &CheckPermit,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Failure> {
-        let turn = turn.clone();
+        let permit = permit.clone();
         let work = move || {
             let done = work();
-            drop(turn);
+            drop(permit);
             done
         };
         tokio::task::spawn_blocking(work)
@@ -157,19 +157,20 @@ impl Shared {
     }
 
     /// Refuses the attempt if the caller's address or the account is locked after too many failures.
-    fn may_try(
+    fn expect_unlocked(
         &self,
         backend: &Backend,
         context: &CallContext,
-        held: Option<&Held>,
+        stored: Option<&Credentials>,
         target: &EntityRef,
     ) -> Result<(), Failure> {
         let address = context.connection.remote.ip().to_string();
-        if let Err(wait) = self.tries.check(&address, Instant::now()) {
+        if let Err(wait) = self.attempts.check(&address, Instant::now()) {
             backend.record_denial(context, SIGN_IN_LOCKED.code);
             return Err(locked(wait.as_secs() + 1));
         }
-        let left_ms = held.map_or(0, |held| held.account.head().locked_until_ms - backend.platform.now_ms());
+        let left_ms =
+            stored.map_or(0, |stored| stored.account.head().locked_until_ms - backend.platform.now_ms());
         if left_ms > 0 {
             backend.record_denial(context, &format!("SIGN_IN_LOCKED {}", target.id));
             return Err(locked(u64::try_from(left_ms / 1_000 + 1).unwrap_or(1)));
@@ -179,44 +180,44 @@ impl Shared {
 
     /// Verifies a password, and returns the credentials and the second factor, if any. A wrong password is
     /// counted against the address and the account.
-    async fn prove(
+    async fn verify_password(
         &self,
         backend: &Backend,
         context: &CallContext,
-        turn: &Turn,
-        held: Option<Held>,
+        permit: &CheckPermit,
+        stored: Option<Credentials>,
         target: &EntityRef,
         password: String,
-    ) -> Result<(Held, Option<Factor>), Failure> {
-        self.may_try(backend, context, held.as_ref(), target)?;
-        let Some(held) = held else {
-            self.work(turn, move || credentials::pretend(&password)).await?;
-            self.tries.failed(&context.connection.remote.ip().to_string(), Instant::now());
+    ) -> Result<(Credentials, Option<SecondFactor>), Failure> {
+        self.expect_unlocked(backend, context, stored.as_ref(), target)?;
+        let Some(stored) = stored else {
+            self.work(permit, move || credentials::dummy_check(&password)).await?;
+            self.attempts.record_failure(&context.connection.remote.ip().to_string(), Instant::now());
             backend.record_denial(context, &format!("SIGN_IN_WRONG {}", target.id));
-            return Err(wrong());
+            return Err(sign_in_wrong());
         };
-        let record = held.record.clone();
-        match self.work(turn, move || credentials::open(&record, &password)).await? {
-            Some(factor) => Ok((held, factor)),
-            None => Err(self.failed(backend, context, target, held.number).await),
+        let record = stored.record.clone();
+        match self.work(permit, move || credentials::open(&record, &password)).await? {
+            Some(factor) => Ok((stored, factor)),
+            None => Err(self.record_failure(backend, context, target, stored.number).await),
         }
     }
 
     /// Counts a wrong password or code against the address and the account, and returns the refusal.
-    async fn failed(
+    async fn record_failure(
         &self,
         backend: &Backend,
         context: &CallContext,
         target: &EntityRef,
         record: u64,
     ) -> Failure {
-        self.tries.failed(&context.connection.remote.ip().to_string(), Instant::now());
+        self.attempts.record_failure(&context.connection.remote.ip().to_string(), Instant::now());
         backend.record_denial(context, &format!("SIGN_IN_WRONG {}", target.id));
         let command = AnyCommand::Account(Command::Fail { record });
         // The response is the same even if this command fails. The attempt has already been counted against
         // the address.
-        backend.own_command(target.clone(), command, "", OWN_COMMAND_WITHIN).await;
-        wrong()
+        backend.internal_command(target.clone(), command, "", INTERNAL_COMMAND_TIMEOUT).await;
+        sign_in_wrong()
     }
 }
 
@@ -241,7 +242,7 @@ fn own_session(context: &CallContext) -> String {
 }
 
 /// Returns the holder kind and id of the caller's own account.
-fn own(context: &CallContext) -> Result<(Holder, String), Failure> {
+fn own_account(context: &CallContext) -> Result<(Holder, String), Failure> {
     let caller = context.caller();
     let holder =
         Holder::parse(caller.kind.name()).ok_or_else(|| Failure::Refused(refuse(ACCOUNT_UNKNOWN)))?;
@@ -250,51 +251,52 @@ fn own(context: &CallContext) -> Result<(Holder, String), Failure> {
 
 /// Registers the handlers of `okno.v1.AccountService`.
 pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
-    let shared = Arc::new(Shared {
+    let auth = Arc::new(Authenticator {
         sessions: sessions.clone(),
         idle_ms: i64::try_from(web.session_idle.as_millis()).unwrap_or(i64::MAX),
-        tries: Tries::new(TRIES_OF_ADDRESS),
+        attempts: AttemptLimiter::new(ATTEMPTS_PER_ADDRESS),
         checks: Arc::new(Semaphore::new(CHECKS_MAX)),
     });
-    esia::routes(routes, shared.clone(), web);
+    esia::routes(routes, auth.clone(), web);
     routes.offline().write(sign_out);
-    routes.offline().with(shared.clone()).unary(sign_in).unary(get_session);
+    routes.offline().with(auth.clone()).unary(sign_in).unary(get_session);
     routes.online().write(close_account).unary(list_accounts);
-    routes.online().with(shared.clone()).unary(set_password).unary(set_second_factor).unary(put_account);
+    routes.online().with(auth.clone()).unary(set_password).unary(set_second_factor).unary(put_account);
 }
 
 async fn sign_in(
-    (backend, shared): (Arc<Backend>, Arc<Shared>),
+    (backend, auth): (Arc<Backend>, Arc<Authenticator>),
     context: CallContext,
     mut message: v1::SignInRequest,
 ) -> Result<v1::SignInResponse, Failure> {
-    backend.needs_level(&context, level::NUMBERS).await?;
+    backend.require_level(&context, level::NUMBERS).await?;
     let holder = holder_of(message.kind)?;
     let id = message.id.trim().to_owned();
-    expect_code("id", &id, 64).map_err(|_| wrong())?;
-    let session = session_id(&message.secret).ok_or_else(no_secret)?;
+    expect_code("id", &id, 64).map_err(|_| sign_in_wrong())?;
+    let session = session_id(&message.secret).ok_or_else(invalid_secret)?;
     // Secrets are excluded from the request hash, which is stored for deduplication.
     let (password, code) = (std::mem::take(&mut message.password), std::mem::take(&mut message.code));
     let secret = std::mem::replace(&mut message.secret, session.clone());
     let meta = message.meta.take();
     let request = WriteRequest::of(&context, meta, &message)?;
 
-    let turn = shared.turn().await?;
-    backend.read_point(&context, None).await?;
-    let id = known(&backend, holder, id);
+    let permit = auth.permit().await?;
+    backend.read_barrier(&context, None).await?;
+    let id = canonical_id(&backend, holder, id);
     let target = target(holder, &id);
     let session_of = || format!("{}.{id}.{secret}", holder.name());
     // If the session exists, this is a retry after a lost response, possibly on another node. Knowing the
     // secret proves that the caller has signed in.
-    let account = shared.sessions.account(holder, &id).map_err(|error| backend.unreadable(error))?;
+    let account = auth.sessions.account(holder, &id).map_err(|error| backend.storage_failure(error))?;
     if account.is_some_and(|account| account.session(&session, backend.platform.now_ms()).is_some()) {
-        office_proxy::rests_on(backend.query.applied().0);
+        office_proxy::depends_on(backend.query.applied().0);
         return Ok(v1::SignInResponse { meta: None, session: session_of() });
     }
-    let held = shared.held(&backend, holder, &id)?;
-    let (held, factor) = shared.prove(&backend, &context, &turn, held, &target, password).await?;
+    let stored = auth.stored(&backend, holder, &id)?;
+    let (stored, factor) =
+        auth.verify_password(&backend, &context, &permit, stored, &target, password).await?;
     expect_own_account(&backend, &context, &target)?;
-    let proof = match factor.filter(|_| held.account.head().second_factor) {
+    let proof = match factor.filter(|_| stored.account.head().second_factor) {
         None => None,
         Some(_) if code.trim().is_empty() => {
             return Err(Failure::refused(
@@ -306,20 +308,20 @@ async fn sign_in(
         }
         Some(factor) => match factor.check(&code, seconds_now(&backend)) {
             Some(proof) => Some(proof),
-            None => return Err(shared.failed(&backend, &context, &target, held.number).await),
+            None => return Err(auth.record_failure(&backend, &context, &target, stored.number).await),
         },
     };
     let sign_in = SignIn {
-        record: held.number,
+        record: stored.number,
         session,
         address: context.connection.remote.ip().to_string(),
-        idle_ms: shared.idle_ms,
+        idle_ms: auth.idle_ms,
         code_period: match proof {
-            Some(Proof::Period(period)) => Some(period),
+            Some(CodeMatch::Period(period)) => Some(period),
             _ => None,
         },
         recovery: match proof {
-            Some(Proof::Recovery(place)) => Some(place),
+            Some(CodeMatch::Recovery(index)) => Some(index),
             _ => None,
         },
     };
@@ -335,46 +337,46 @@ async fn sign_out(
     request: WriteRequest,
     _: v1::SignOutRequest,
 ) -> Result<v1::SignOutResponse, Failure> {
-    let (holder, id) = own(&context)?;
+    let (holder, id) = own_account(&context)?;
     let command = Command::SignOut { session: own_session(&context) };
     let (_, meta) = backend.command_to::<Account>(&context, request, target(holder, &id), command).await?;
     Ok(v1::SignOutResponse { meta })
 }
 
 async fn get_session(
-    (backend, shared): (Arc<Backend>, Arc<Shared>),
+    (backend, auth): (Arc<Backend>, Arc<Authenticator>),
     context: CallContext,
     _: v1::GetSessionRequest,
 ) -> Result<v1::GetSessionResponse, Failure> {
-    let (holder, id) = own(&context)?;
-    let account = shared.sessions.account(holder, &id).map_err(|error| backend.unreadable(error))?;
+    let (holder, id) = own_account(&context)?;
+    let account = auth.sessions.account(holder, &id).map_err(|error| backend.storage_failure(error))?;
     let world = backend.query.world();
-    let mut answer = about(&world.directory, holder, &id);
-    answer.meta = backend.read_meta();
-    let Some(account) = account else { return Ok(answer) };
+    let mut response = session_info(&world.directory, holder, &id);
+    response.meta = backend.read_meta();
+    let Some(account) = account else { return Ok(response) };
     let session = own_session(&context);
-    let due = shared.sessions.due_of(&account, &session, &world.directory).unwrap_or_default();
-    answer.esia_oid = account.head().esia;
-    answer.password_due = due.password;
-    answer.second_factor_due = due.second_factor;
-    answer.second_factor = account.head().second_factor;
+    let due = auth.sessions.pending_setup_of(&account, &session, &world.directory).unwrap_or_default();
+    response.esia_oid = account.head().esia;
+    response.password_due = due.password;
+    response.second_factor_due = due.second_factor;
+    response.second_factor = account.head().second_factor;
     let now = backend.platform.now_ms();
     if let Some(open) = account.session(&session, now) {
-        answer.until = (open.until_ms != 0).then(|| timestamp(open.until_ms)).flatten();
-        if open.idle_ms != 0 && now - open.used_ms > open.idle_ms / MARKS_OF_IDLE {
+        response.until = (open.until_ms != 0).then(|| timestamp(open.until_ms)).flatten();
+        if open.idle_ms != 0 && now - open.used_ms > open.idle_ms / TOUCHES_PER_IDLE {
             let command = AnyCommand::Account(Command::Use { session });
             let (backend, target) = (backend.clone(), target(holder, &id));
             // If this fails, the session's next call tries again.
             tokio::spawn(async move {
-                backend.own_command(target, command, "", OWN_COMMAND_WITHIN).await;
+                backend.internal_command(target, command, "", INTERNAL_COMMAND_TIMEOUT).await;
             });
         }
     }
-    Ok(answer)
+    Ok(response)
 }
 
 async fn set_password(
-    (backend, shared): (Arc<NodeBackend>, Arc<Shared>),
+    (backend, auth): (Arc<NodeBackend>, Arc<Authenticator>),
     context: CallContext,
     mut message: v1::SetPasswordRequest,
 ) -> Result<v1::SetPasswordResponse, Failure> {
@@ -386,29 +388,29 @@ async fn set_password(
     if old == new {
         return Err(Failure::field("new_password", "не тот же, что был", "expected another one"));
     }
-    let (holder, id) = own(&context)?;
+    let (holder, id) = own_account(&context)?;
     let target = target(holder, &id);
-    let turn = shared.turn().await?;
-    backend.read_point(&context, None).await?;
-    let held = shared.held(&backend, holder, &id)?;
-    shared.may_try(&backend, &context, held.as_ref(), &target)?;
+    let permit = auth.permit().await?;
+    backend.read_barrier(&context, None).await?;
+    let stored = auth.stored(&backend, holder, &id)?;
+    auth.expect_unlocked(&backend, &context, stored.as_ref(), &target)?;
     // If the new password is already in force, this is a retry after a lost response. A wrong guess made this
     // way is counted below.
-    if let Some(held) = held.as_ref().filter(|held| !held.account.head().first) {
-        let (record, new) = (held.record.clone(), new.clone());
-        if shared.work(&turn, move || credentials::open(&record, &new)).await?.is_some() {
-            office_proxy::rests_on(backend.query.applied().0);
+    if let Some(stored) = stored.as_ref().filter(|stored| !stored.account.head().first) {
+        let (record, new) = (stored.record.clone(), new.clone());
+        if auth.work(&permit, move || credentials::open(&record, &new)).await?.is_some() {
+            office_proxy::depends_on(backend.query.applied().0);
             return Ok(v1::SetPasswordResponse { meta: None });
         }
     }
-    let (held, factor) = shared.prove(&backend, &context, &turn, held, &target, old).await?;
-    let used = held.account.head().recovery_used;
-    let second_factor = held.account.head().second_factor;
-    let record = shared
-        .work(&turn, move || credentials::seal(&new, factor.map(|factor| factor.without(used)).as_ref()))
+    let (stored, factor) = auth.verify_password(&backend, &context, &permit, stored, &target, old).await?;
+    let used = stored.account.head().recovery_used;
+    let second_factor = stored.account.head().second_factor;
+    let record = auth
+        .work(&permit, move || credentials::seal(&new, factor.map(|factor| factor.without(used)).as_ref()))
         .await?;
     let command = Command::Change {
-        old: held.number,
+        old: stored.number,
         record: Content(record),
         second_factor,
         code_period: None,
@@ -419,7 +421,7 @@ async fn set_password(
 }
 
 async fn set_second_factor(
-    (backend, shared): (Arc<NodeBackend>, Arc<Shared>),
+    (backend, auth): (Arc<NodeBackend>, Arc<Authenticator>),
     context: CallContext,
     mut message: v1::SetSecondFactorRequest,
 ) -> Result<v1::SetSecondFactorResponse, Failure> {
@@ -429,28 +431,29 @@ async fn set_second_factor(
     let codes = std::mem::take(&mut message.recovery_codes);
     let meta = message.meta.take();
     let request = WriteRequest::of(&context, meta, &message)?;
-    let secret: [u8; SECRET] = secret
+    let secret: [u8; SECRET_BYTES] = secret
         .as_ref()
         .try_into()
         .map_err(|_| Failure::field("secret", "ожидаются 20 байт", "expected 20 bytes"))?;
-    let codes: [String; RECOVERY] = codes
+    let codes: [String; RECOVERY_CODES] = codes
         .try_into()
         .map_err(|_| Failure::field("recovery_codes", "ожидаются десять кодов", "expected ten codes"))?;
-    let factor = Factor::new(secret, &codes);
-    let Some(Proof::Period(period)) = factor.check(&code, seconds_now(&backend)) else {
+    let factor = SecondFactor::new(secret, &codes);
+    let Some(CodeMatch::Period(period)) = factor.check(&code, seconds_now(&backend)) else {
         return Err(Failure::field(
             "code",
             "код не подходит: введите тот, что приложение показывает сейчас",
             "expected the code that the authenticator shows now",
         ));
     };
-    let (holder, id) = own(&context)?;
+    let (holder, id) = own_account(&context)?;
     let target = target(holder, &id);
-    let turn = shared.turn().await?;
-    backend.read_point(&context, None).await?;
-    let held = shared.held(&backend, holder, &id)?;
-    let (held, _) = shared.prove(&backend, &context, &turn, held, &target, password.clone()).await?;
-    if held.account.head().first {
+    let permit = auth.permit().await?;
+    backend.read_barrier(&context, None).await?;
+    let stored = auth.stored(&backend, holder, &id)?;
+    let (stored, _) =
+        auth.verify_password(&backend, &context, &permit, stored, &target, password.clone()).await?;
+    if stored.account.head().first {
         return Err(Failure::refused(
             RefusalClass::FailedPrecondition,
             "ACCOUNT_UNFINISHED",
@@ -458,9 +461,9 @@ async fn set_second_factor(
             "change the password first",
         ));
     }
-    let record = shared.work(&turn, move || credentials::seal(&password, Some(&factor))).await?;
+    let record = auth.work(&permit, move || credentials::seal(&password, Some(&factor))).await?;
     let command = Command::Change {
-        old: held.number,
+        old: stored.number,
         record: Content(record),
         second_factor: true,
         code_period: Some(period),
@@ -471,7 +474,7 @@ async fn set_second_factor(
 }
 
 async fn put_account(
-    (backend, shared): (Arc<NodeBackend>, Arc<Shared>),
+    (backend, auth): (Arc<NodeBackend>, Arc<Authenticator>),
     context: CallContext,
     mut message: v1::PutAccountRequest,
 ) -> Result<v1::PutAccountResponse, Failure> {
@@ -482,9 +485,9 @@ async fn put_account(
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
     let length = if holder.is_device() { CODE_CHARACTERS } else { PASSWORD_CHARACTERS };
     expect_length("password", &password, length)?;
-    let turn = shared.turn().await?;
-    let record = shared.work(&turn, move || credentials::seal(&password, None)).await?;
-    let target = target(holder, &known(&backend, holder, message.id));
+    let permit = auth.permit().await?;
+    let record = auth.work(&permit, move || credentials::seal(&password, None)).await?;
+    let target = target(holder, &canonical_id(&backend, holder, message.id));
     let command = Command::Put { record: Content(record) };
     let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
     Ok(v1::PutAccountResponse { meta })
@@ -498,7 +501,7 @@ async fn close_account(
 ) -> Result<v1::CloseAccountResponse, Failure> {
     let holder = holder_of(message.kind)?;
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
-    let target = target(holder, &known(&backend, holder, message.id));
+    let target = target(holder, &canonical_id(&backend, holder, message.id));
     let (_, meta) = backend.command_to::<Account>(&context, request, target, Command::Close).await?;
     Ok(v1::CloseAccountResponse { meta })
 }
@@ -512,53 +515,53 @@ async fn list_accounts(
     let only = if kind == v1::AccountKind::Unspecified { None } else { Some(holder_of(message.kind)?) };
     let filter = only.map_or("", Holder::name).as_bytes();
     let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
-    backend.keeps_directory(&context)?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    backend.expect_admin_or_auditor(&context)?;
     let meta = backend.read_meta();
     let after = page.after.as_deref().map(|after| String::from_utf8_lossy(after).into_owned());
     let prefix = only.map(|holder| account_id(holder, ""));
     let found =
-        backend.long_read(|| backend.query.accounts(prefix.as_deref(), after.as_deref(), page.size))?;
+        backend.blocking_read(|| backend.query.accounts(prefix.as_deref(), after.as_deref(), page.size))?;
     let next_page_token =
         found.next.map(|next| backend.next_page(&context, filter, next.as_bytes())).unwrap_or_default();
     let now = backend.platform.now_ms();
-    let accounts = found.accounts.iter().filter_map(|account| shown(account, now)).collect();
+    let accounts = found.accounts.iter().filter_map(|account| account_view(account, now)).collect();
     Ok(v1::ListAccountsResponse { meta, accounts, next_page_token })
 }
 
 /// Builds the part of a `GetSession` response that comes from the directory: the name, role, offices and
 /// window of a person or device.
-fn about(directory: &Directory, holder: Holder, id: &str) -> v1::GetSessionResponse {
-    let mut answer =
+fn session_info(directory: &Directory, holder: Holder, id: &str) -> v1::GetSessionResponse {
+    let mut response =
         v1::GetSessionResponse { kind: kind_of(holder).into(), id: id.to_owned(), ..Default::default() };
     match holder {
         Holder::Operator => {
             if let Some(person) = directory.person(id) {
-                answer.name.clone_from(&person.name);
-                answer.role = person.role.name().to_owned();
-                answer.offices.clone_from(&person.offices);
+                response.name.clone_from(&person.name);
+                response.role = person.role.name().to_owned();
+                response.offices.clone_from(&person.offices);
             }
         }
         Holder::Workstation => {
             if let Some(window) = directory.window_of(id) {
-                answer.offices = vec![window.office.clone()];
-                answer.window.clone_from(&window.number);
+                response.offices = vec![window.office.clone()];
+                response.window.clone_from(&window.number);
             }
         }
         Holder::Kiosk => {
             let at = directory.offices().filter(|office| office.kiosks.iter().any(|kiosk| kiosk == id));
-            answer.offices = at.map(|office| office.code.clone()).collect();
+            response.offices = at.map(|office| office.code.clone()).collect();
         }
         // The directory does not assign boards to offices. A board is configured with the office that it
         // displays.
         Holder::Board => {}
     }
-    let offices = answer.offices.iter().filter_map(|code| directory.office(code));
-    answer.works_in = offices.map(directory::convert::office).collect();
-    answer
+    let offices = response.offices.iter().filter_map(|code| directory.office(code));
+    response.works_in = offices.map(directory::convert::office).collect();
+    response
 }
 
-fn shown(account: &Account, now: i64) -> Option<v1::Account> {
+fn account_view(account: &Account, now: i64) -> Option<v1::Account> {
     let (holder, id) = account.holder().filter(|_| account.is_open())?;
     let head = account.head();
     let open = || account.sessions().filter(|session| session.is_open(now));
@@ -577,7 +580,7 @@ fn shown(account: &Account, now: i64) -> Option<v1::Account> {
 impl Backend {
     /// Refuses an operator who is neither an administrator nor an auditor, and records the denial. Other
     /// kinds of caller are limited only by the method's access rule.
-    fn keeps_directory(&self, context: &CallContext) -> Result<(), Failure> {
+    fn expect_admin_or_auditor(&self, context: &CallContext) -> Result<(), Failure> {
         use okno_domain::directory::Role;
         let caller = context.caller();
         let world = self.query.world();

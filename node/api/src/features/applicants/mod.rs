@@ -2,7 +2,7 @@
 //! applicant authenticates with the case number and the code printed beside it on the receipt.
 
 use crate::{
-    attempts::Tries,
+    attempts::AttemptLimiter,
     backend::{Backend, WriteRequest},
     failure::Failure,
     features::{
@@ -19,7 +19,7 @@ use okno_domain::{
     entity::{Entity, Principal, RefusalClass},
     ids::receipt_code,
     number::CaseNumber,
-    queue::{BookingState, Command, Purpose, Queue, Share},
+    queue::{BookingState, Command, Purpose, Queue, Subset},
     typed,
 };
 use okno_proto::v1::{self};
@@ -31,19 +31,19 @@ use std::{
 
 /// The maximum number of wrong codes per case number, per hour and node. With a million possible codes, a
 /// year of guessing succeeds with a chance of about one in twelve.
-const TRIES_OF_NUMBER: u32 = 3;
+const ATTEMPTS_PER_NUMBER: u32 = 3;
 /// The maximum number of invalid receipts per IP address, per hour and node.
-const TRIES_OF_ADDRESS: u32 = 30;
+const ATTEMPTS_PER_ADDRESS: u32 = 30;
 
 /// The limiters of failed receipt checks: the first by case number, the second by IP address.
-pub type ReceiptTries = Arc<(Tries, Tries)>;
+pub type ReceiptLimiters = Arc<(AttemptLimiter, AttemptLimiter)>;
 
-pub fn receipt_tries() -> ReceiptTries {
-    Arc::new((Tries::new(TRIES_OF_NUMBER), Tries::new(TRIES_OF_ADDRESS)))
+pub fn receipt_limiters() -> ReceiptLimiters {
+    Arc::new((AttemptLimiter::new(ATTEMPTS_PER_NUMBER), AttemptLimiter::new(ATTEMPTS_PER_ADDRESS)))
 }
 
 /// Records a denial and returns the refusal for a caller who has made too many failed attempts.
-pub(crate) fn exhausted(backend: &Backend, context: &CallContext, wait: Duration) -> Failure {
+pub(crate) fn attempts_exhausted(backend: &Backend, context: &CallContext, wait: Duration) -> Failure {
     let minutes = wait.as_secs() / 60 + 1;
     backend.record_denial(context, "TRIES_EXHAUSTED");
     Failure::refused(
@@ -54,7 +54,7 @@ pub(crate) fn exhausted(backend: &Backend, context: &CallContext, wait: Duration
     )
 }
 
-pub(crate) fn wrong() -> Failure {
+pub(crate) fn receipt_unknown() -> Failure {
     Failure::refused(
         RefusalClass::NotFound,
         "RECEIPT_UNKNOWN",
@@ -65,21 +65,21 @@ pub(crate) fn wrong() -> Failure {
 
 /// Verifies a receipt's number and code, and returns its case. A failure counts against the address and, if
 /// the case exists, against the number.
-pub(crate) fn proved(
+pub(crate) fn verify_receipt(
     backend: &Backend,
     context: &CallContext,
-    (numbers, addresses): &(Tries, Tries),
+    (numbers, addresses): &(AttemptLimiter, AttemptLimiter),
     receipt: Option<&v1::Receipt>,
 ) -> Result<(Case, CaseNumber), Failure> {
     let receipt = receipt.cloned().unwrap_or_default();
     let address = context.connection.remote.ip().to_string();
     let now = Instant::now();
     let number = receipt.number.parse::<CaseNumber>().ok();
-    let shown = number.map(|number| number.to_string()).unwrap_or_default();
-    if let Err(wait) = numbers.check(&shown, now).and(addresses.check(&address, now)) {
-        return Err(exhausted(backend, context, wait));
+    let displayed = number.map(|number| number.to_string()).unwrap_or_default();
+    if let Err(wait) = numbers.check(&displayed, now).and(addresses.check(&address, now)) {
+        return Err(attempts_exhausted(backend, context, wait));
     }
-    let found = number.map(|number| backend.numbered_case(number)).transpose()?.flatten();
+    let found = number.map(|number| backend.case_by_number(number)).transpose()?.flatten();
     let code = typed::digits(&receipt.code);
     match (found, number) {
         (Some(case), Some(number)) if receipt_code(case.id()) == code => {
@@ -88,11 +88,11 @@ pub(crate) fn proved(
         }
         (found, _) => {
             if found.is_some() {
-                numbers.failed(&shown, now);
+                numbers.record_failure(&displayed, now);
             }
-            addresses.failed(&address, now);
+            addresses.record_failure(&address, now);
             backend.record_denial(context, "RECEIPT_UNKNOWN");
-            Err(wrong())
+            Err(receipt_unknown())
         }
     }
 }
@@ -105,20 +105,20 @@ fn as_portal(request: WriteRequest) -> WriteRequest {
 
 impl Backend {
     /// Returns the accepted case with this number, if there is one.
-    pub(crate) fn numbered_case(&self, number: CaseNumber) -> Result<Option<Case>, Failure> {
-        let found = self.long_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?;
+    pub(crate) fn case_by_number(&self, number: CaseNumber) -> Result<Option<Case>, Failure> {
+        let found = self.blocking_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?;
         Ok(found.cases.into_iter().next().map(|read| read.value))
     }
 
     fn visits(&self, office: &str, number: CaseNumber) -> Result<Vec<v1::Booking>, Failure> {
-        let queue = self.long_read(|| self.query.queue(office, Share::Slots))?;
+        let queue = self.blocking_read(|| self.query.queue(office, Subset::Slots))?;
         let reference = number.to_string();
         Ok(queue.map_or_else(Vec::new, |queue| {
             let queue = queue.value;
             let own = queue
                 .bookings()
                 .filter(|booking| booking.reference == reference && booking.state == BookingState::Booked);
-            self.seeing(office, &self.query.world().directory, |context| {
+            self.with_queue_context(office, &self.query.world().directory, |context| {
                 own.map(|booking| queue::convert::booking(office, booking, queue.hindrance(booking, context)))
                     .collect()
             })
@@ -127,10 +127,10 @@ impl Backend {
 }
 
 /// Registers the handlers of `okno.v1.ApplicantService`.
-pub fn routes(routes: &mut Routes, tries: ReceiptTries) {
+pub fn routes(routes: &mut Routes, limiters: ReceiptLimiters) {
     routes
         .online()
-        .with(tries)
+        .with(limiters)
         .unary(get_progress)
         .unary(list_visit_slots)
         .unary(book_visit)
@@ -138,28 +138,28 @@ pub fn routes(routes: &mut Routes, tries: ReceiptTries) {
 }
 
 async fn get_progress(
-    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    (backend, limiters): (Arc<NodeBackend>, ReceiptLimiters),
     context: CallContext,
     message: v1::GetProgressRequest,
 ) -> Result<v1::GetProgressResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
-    let (case, number) = proved(&backend, &context, &tries, message.receipt.as_ref())?;
+    let (case, number) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref())?;
     backend.record_read(&context, case.id())?;
     let world = backend.query.world();
-    let shown = cases::convert::case(&case, &world.catalogue, context.language);
+    let displayed = cases::convert::case(&case, &world.catalogue, context.language);
     let office = world.directory.office(&case.head().office).cloned().unwrap_or_default();
     Ok(v1::GetProgressResponse {
         meta,
         number: number.to_string(),
-        service_name: shown.service_name,
-        state: shown.state,
-        deadline: shown.deadline,
-        suspended_until: shown.suspension.map(|suspension| suspension.until).unwrap_or_default(),
-        outcome: shown.outcome,
-        keep_until: shown.keep_until,
+        service_name: displayed.service_name,
+        state: displayed.state,
+        deadline: displayed.deadline,
+        suspended_until: displayed.suspension.map(|suspension| suspension.until).unwrap_or_default(),
+        outcome: displayed.outcome,
+        keep_until: displayed.keep_until,
         accepted_at: case.head().due.as_ref().and_then(|due| timestamp(due.accepted_ms)),
-        changed_at: shown.changed_at,
+        changed_at: displayed.changed_at,
         visits: backend.visits(&case.head().office, number)?,
         office: office.code,
         office_name: office.name,
@@ -169,30 +169,30 @@ async fn get_progress(
 }
 
 async fn list_visit_slots(
-    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    (backend, limiters): (Arc<NodeBackend>, ReceiptLimiters),
     context: CallContext,
     message: v1::ListVisitSlotsRequest,
 ) -> Result<v1::ListVisitSlotsResponse, Failure> {
     let day = date("day", &message.day)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
-    let (case, _) = proved(&backend, &context, &tries, message.receipt.as_ref())?;
+    let (case, _) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref())?;
     let office = &case.head().office;
-    let queue = backend.long_read(|| backend.query.queue(office, Share::Slots))?;
+    let queue = backend.blocking_read(|| backend.query.queue(office, Subset::Slots))?;
     let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
     let slots = backend.free_slots(&queue, &case.head().service, day);
     Ok(v1::ListVisitSlotsResponse { meta, slots: slots.into_iter().filter_map(timestamp).collect() })
 }
 
 async fn book_visit(
-    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    (backend, limiters): (Arc<NodeBackend>, ReceiptLimiters),
     context: CallContext,
     mut message: v1::BookVisitRequest,
 ) -> Result<v1::BookVisitResponse, Failure> {
     let meta = message.meta.take();
     let request = as_portal(WriteRequest::of(&context, meta, &message)?);
-    backend.read_point(&context, None).await?;
-    let (case, number) = proved(&backend, &context, &tries, message.receipt.as_ref())?;
+    backend.read_barrier(&context, None).await?;
+    let (case, number) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref())?;
     let office = &case.head().office;
     // A retry skips this check, because it would find the booking made by its first attempt.
     if request.attempt == 1 && !backend.visits(office, number)?.is_empty() {
@@ -219,17 +219,17 @@ async fn book_visit(
 }
 
 async fn cancel_visit(
-    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    (backend, limiters): (Arc<NodeBackend>, ReceiptLimiters),
     context: CallContext,
     mut message: v1::CancelVisitRequest,
 ) -> Result<v1::CancelVisitResponse, Failure> {
     let meta = message.meta.take();
     let request = as_portal(WriteRequest::of(&context, meta, &message)?);
-    backend.read_point(&context, None).await?;
-    let (case, number) = proved(&backend, &context, &tries, message.receipt.as_ref())?;
+    backend.read_barrier(&context, None).await?;
+    let (case, number) = verify_receipt(&backend, &context, &limiters, message.receipt.as_ref())?;
     let office = &case.head().office;
     let booking = queue::convert::booking_from(message.booking)?;
-    let queue = backend.long_read(|| backend.query.queue(office, Share::Slots))?;
+    let queue = backend.blocking_read(|| backend.query.queue(office, Subset::Slots))?;
     let own = queue.as_ref().and_then(|queue| queue.value.booking(&booking));
     if own.is_none_or(|own| own.reference != number.to_string()) {
         return Err(case_unknown());

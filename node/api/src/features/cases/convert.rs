@@ -6,7 +6,7 @@ use crate::{
     wire::{Converted, actor, date, date_text, required, term_from, timestamp},
 };
 use okno_domain::{
-    case::{Case, Command, Details, DocumentForm, Life, LinkAnswer, Opening, Stamp, State, Step},
+    case::{Case, Command, Details, DocumentForm, Lifecycle, LinkAnswer, Opening, Stamp, State, Step},
     catalogue::{Catalogue, Deadline},
     ids::receipt_code,
     queue::TicketRef,
@@ -124,7 +124,7 @@ pub fn stamp_actor(stamp: &Stamp) -> Option<v1::Actor> {
 pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case {
     let root = case.head();
     let service = catalogue.service(&root.service);
-    let facts = facts(case);
+    let facts = derived(case);
     v1::Case {
         case_id: case.id().to_owned(),
         office: root.office.clone(),
@@ -178,7 +178,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, language: Language) -> v1::Case 
         review: crate::features::handover::convert::review(case),
         warnings: root.warnings.clone(),
         number: number(case),
-        receipt_code: case.head().shown_number().map(|_| receipt_code(case.id())).unwrap_or_default(),
+        receipt_code: case.head().public_number().map(|_| receipt_code(case.id())).unwrap_or_default(),
     }
 }
 
@@ -210,7 +210,7 @@ pub fn summary(case: &Case) -> v1::CaseSummary {
 }
 
 fn number(case: &Case) -> String {
-    case.head().shown_number().map(|number| number.to_string()).unwrap_or_default()
+    case.head().public_number().map(|number| number.to_string()).unwrap_or_default()
 }
 
 fn document(document: &okno_domain::case::Document) -> v1::Document {
@@ -231,7 +231,7 @@ fn document(document: &okno_domain::case::Document) -> v1::Document {
 }
 
 /// The response fields that are derived from a case's step history and its current state.
-struct Facts {
+struct DerivedFields {
     suspension: Option<v1::Suspension>,
     reason: String,
     reference: String,
@@ -240,10 +240,10 @@ struct Facts {
     received_by: String,
 }
 
-/// Derives the [`Facts`] of a case. Results and reasons are read from the steps that recorded them, so they
+/// Derives the [`DerivedFields`] of a case. Results and reasons are read from the steps that recorded them, so they
 /// remain available after the case is issued or archived.
-fn facts(case: &Case) -> Facts {
-    let mut facts = Facts {
+fn derived(case: &Case) -> DerivedFields {
+    let mut derived = DerivedFields {
         suspension: None,
         reason: String::new(),
         reference: String::new(),
@@ -254,16 +254,18 @@ fn facts(case: &Case) -> Facts {
     for record in case.steps() {
         match &record.step {
             Step::ReceiveResult { reference, .. } => {
-                facts.reference.clone_from(reference);
-                facts.outcome = v1::CaseOutcome::Result;
+                derived.reference.clone_from(reference);
+                derived.outcome = v1::CaseOutcome::Result;
             }
             Step::ReceiveRefusal { reason, reference } => {
-                facts.reason.clone_from(reason);
-                facts.reference.clone_from(reference);
-                facts.outcome = v1::CaseOutcome::Refusal;
+                derived.reason.clone_from(reason);
+                derived.reference.clone_from(reference);
+                derived.outcome = v1::CaseOutcome::Refusal;
             }
-            Step::Withdraw { reason } | Step::RefuseApplication { reason } => facts.reason.clone_from(reason),
-            Step::Issue { received_by, .. } => facts.received_by.clone_from(received_by),
+            Step::Withdraw { reason } | Step::RefuseApplication { reason } => {
+                derived.reason.clone_from(reason)
+            }
+            Step::Issue { received_by, .. } => derived.received_by.clone_from(received_by),
             Step::Accept
             | Step::AcceptFor(_)
             | Step::Recount { .. }
@@ -278,28 +280,28 @@ fn facts(case: &Case) -> Facts {
         }
     }
     match &case.head().life {
-        Life::Suspended(suspension) => {
-            facts.suspension = Some(v1::Suspension {
+        Lifecycle::Suspended(suspension) => {
+            derived.suspension = Some(v1::Suspension {
                 from: state(suspension.from).into(),
                 reason: suspension.reason.clone(),
                 since: suspension.since.to_string(),
                 until: date_text(suspension.until),
             });
         }
-        Life::ReadyForIssue { keep_until, .. } => facts.keep_until = date_text(*keep_until),
-        Life::Unopened
-        | Life::Draft
-        | Life::Accepted
-        | Life::Interagency
-        | Life::AtAuthority { .. }
-        | Life::ResultReceived { .. }
-        | Life::Refused { .. }
-        | Life::Issued { .. }
-        | Life::Withdrawn { .. }
-        | Life::Unclaimed { .. }
-        | Life::Archived { .. } => {}
+        Lifecycle::ReadyForIssue { keep_until, .. } => derived.keep_until = date_text(*keep_until),
+        Lifecycle::Unopened
+        | Lifecycle::Draft
+        | Lifecycle::Accepted
+        | Lifecycle::Interagency
+        | Lifecycle::AtAuthority { .. }
+        | Lifecycle::ResultReceived { .. }
+        | Lifecycle::Refused { .. }
+        | Lifecycle::Issued { .. }
+        | Lifecycle::Withdrawn { .. }
+        | Lifecycle::Unclaimed { .. }
+        | Lifecycle::Archived { .. } => {}
     }
-    facts
+    derived
 }
 
 /// Returns the text that was recorded with a step, as one line.

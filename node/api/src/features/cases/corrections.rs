@@ -6,14 +6,14 @@ use crate::failure::Language;
 use okno_domain::case::{Corrected, Correction};
 use std::collections::BTreeMap;
 
-pub fn tell(corrected: &Corrected, language: Language) -> EventText {
+pub fn describe(corrected: &Corrected, language: Language) -> EventText {
     let russian = language == Language::Russian;
     let (mut lines, mut details) = (Vec::new(), BTreeMap::new());
     for Correction { number, before, after } in &corrected.applicants {
         for ((path, old), (_, new)) in before.fields().into_iter().zip(after.fields()) {
             if old != new {
-                let shown = |text: &str| if text.is_empty() { "—".to_owned() } else { text.to_owned() };
-                let change = format!("{} → {}", shown(&old), shown(&new));
+                let or_dash = |text: &str| if text.is_empty() { "—".to_owned() } else { text.to_owned() };
+                let change = format!("{} → {}", or_dash(&old), or_dash(&new));
                 lines.push(format!("{} {change}", label(&path, russian)));
                 details.insert(format!("applicants[{}].{path}", number - 1), change);
             }
@@ -109,15 +109,19 @@ mod tests {
             reason: "опечатка".into(),
             warnings: Vec::new(),
         };
-        let told = tell(&corrected, Language::Russian);
+        let described = describe(&corrected, Language::Russian);
         assert_eq!(
-            told.text,
+            described.text,
             "Исправлены сведения о заявителе: фамилия представляемого Образцав → Образцов; \
              телефон представляемого — → +7 900 000-00-01 (основание: опечатка)"
         );
-        assert_eq!(told.details["applicants[1].principal.name.last_name"], "Образцав → Образцов");
-        let told = tell(&corrected, Language::English);
-        assert!(told.text.contains("last name of the principal Образцав → Образцов"), "{}", told.text);
+        assert_eq!(described.details["applicants[1].principal.name.last_name"], "Образцав → Образцов");
+        let described = describe(&corrected, Language::English);
+        assert!(
+            described.text.contains("last name of the principal Образцав → Образцов"),
+            "{}",
+            described.text
+        );
     }
 
     #[test]

@@ -4,11 +4,11 @@
 use super::{convert::step_note, corrections};
 use crate::failure::Language;
 use okno_domain::{
-    case::{Event, LinkAnswer, Mark, Step},
+    case::{Event, LinkAnswer, Marker, Step},
     exchange::hex,
     registry::AnyEvent,
 };
-use okno_runtime::sys::{OwnEvent, PowerNote, PowerState, SysEvent};
+use okno_runtime::sys::{PowerNote, PowerState, SysEvent, SystemJournalEvent};
 use std::collections::BTreeMap;
 
 /// The description of one event: its stable kind name, localized text and details.
@@ -18,7 +18,7 @@ pub struct EventText {
     pub details: BTreeMap<String, String>,
 }
 
-pub(crate) fn told<const N: usize>(
+pub(crate) fn event_text<const N: usize>(
     kind: &'static str,
     language: Language,
     russian: String,
@@ -34,31 +34,43 @@ pub(crate) fn told<const N: usize>(
 }
 
 /// Describes an event. Case events are described in full, and events of other entities only by their kind.
-pub fn tell(event: &AnyEvent, language: Language) -> EventText {
+pub fn describe(event: &AnyEvent, language: Language) -> EventText {
     match event {
-        AnyEvent::Case(event) => tell_case(event, language),
+        AnyEvent::Case(event) => describe_case(event, language),
         AnyEvent::Queue(_) => {
-            told("queue_changed", language, "Очередь изменилась".into(), "queue changed".into(), [])
+            event_text("queue_changed", language, "Очередь изменилась".into(), "queue changed".into(), [])
         }
-        AnyEvent::Catalogue(_) => {
-            told("catalogue_changed", language, "Каталог изменился".into(), "catalogue changed".into(), [])
-        }
+        AnyEvent::Catalogue(_) => event_text(
+            "catalogue_changed",
+            language,
+            "Каталог изменился".into(),
+            "catalogue changed".into(),
+            [],
+        ),
         AnyEvent::Channel(_) => {
-            told("channel_changed", language, "Канал изменился".into(), "channel changed".into(), [])
+            event_text("channel_changed", language, "Канал изменился".into(), "channel changed".into(), [])
         }
-        AnyEvent::Directory(_) => {
-            told("directory_changed", language, "Справочник изменился".into(), "directory changed".into(), [])
-        }
+        AnyEvent::Directory(_) => event_text(
+            "directory_changed",
+            language,
+            "Справочник изменился".into(),
+            "directory changed".into(),
+            [],
+        ),
         AnyEvent::Register(_) | AnyEvent::Entry(_) => {
-            told("register_changed", language, "Реестр изменился".into(), "register changed".into(), [])
+            event_text("register_changed", language, "Реестр изменился".into(), "register changed".into(), [])
         }
-        AnyEvent::Complaint(_) => {
-            told("complaint_changed", language, "Жалоба изменилась".into(), "complaint changed".into(), [])
-        }
+        AnyEvent::Complaint(_) => event_text(
+            "complaint_changed",
+            language,
+            "Жалоба изменилась".into(),
+            "complaint changed".into(),
+            [],
+        ),
         AnyEvent::Feed(_) => {
-            told("feed_changed", language, "Выгрузка изменилась".into(), "feed changed".into(), [])
+            event_text("feed_changed", language, "Выгрузка изменилась".into(), "feed changed".into(), [])
         }
-        AnyEvent::Signatory(_) => told(
+        AnyEvent::Signatory(_) => event_text(
             "signatory_changed",
             language,
             "СНИЛС для подписи изменён".into(),
@@ -66,25 +78,29 @@ pub fn tell(event: &AnyEvent, language: Language) -> EventText {
             [],
         ),
         AnyEvent::Outpost(_) => {
-            told("outpost_changed", language, "Офисный сервер".into(), "office's machine".into(), [])
+            event_text("outpost_changed", language, "Офисный сервер".into(), "office's machine".into(), [])
         }
         AnyEvent::Mark(_) => {
-            told("mark_changed", language, "Оценка качества".into(), "quality mark".into(), [])
+            event_text("mark_changed", language, "Оценка качества".into(), "quality mark".into(), [])
         }
-        AnyEvent::Reporting(_) => {
-            told("reporting_changed", language, "Отчёты изменились".into(), "reports changed".into(), [])
-        }
+        AnyEvent::Reporting(_) => event_text(
+            "reporting_changed",
+            language,
+            "Отчёты изменились".into(),
+            "reports changed".into(),
+            [],
+        ),
         AnyEvent::Guide(_) => {
-            told("guide_changed", language, "Подсказки изменились".into(), "guide changed".into(), [])
+            event_text("guide_changed", language, "Подсказки изменились".into(), "guide changed".into(), [])
         }
-        AnyEvent::Account(_) => told(
+        AnyEvent::Account(_) => event_text(
             "account_changed",
             language,
             "Учётная запись изменилась".into(),
             "account changed".into(),
             [],
         ),
-        AnyEvent::Transfer(_) => told(
+        AnyEvent::Transfer(_) => event_text(
             "transfer_changed",
             language,
             "Реестр передачи изменился".into(),
@@ -92,56 +108,56 @@ pub fn tell(event: &AnyEvent, language: Language) -> EventText {
             [],
         ),
         AnyEvent::Form(_) => {
-            told("form_changed", language, "Шаблон изменился".into(), "template changed".into(), [])
+            event_text("form_changed", language, "Шаблон изменился".into(), "template changed".into(), [])
         }
         AnyEvent::Draft(_) => {
-            told("draft_changed", language, "Черновик изменился".into(), "draft changed".into(), [])
+            event_text("draft_changed", language, "Черновик изменился".into(), "draft changed".into(), [])
         }
         AnyEvent::File(_) => {
-            told("file_changed", language, "Файл изменился".into(), "file changed".into(), [])
+            event_text("file_changed", language, "Файл изменился".into(), "file changed".into(), [])
         }
     }
 }
 
 /// Describes a system event, such as the quarantine of an entity, a raised feature level or a change of power
 /// state.
-pub fn tell_own(event: &OwnEvent, language: Language) -> EventText {
+pub fn describe_system(event: &SystemJournalEvent, language: Language) -> EventText {
     match event {
-        OwnEvent::System(SysEvent::Quarantined { entity, reason }) => told(
+        SystemJournalEvent::System(SysEvent::Quarantined { entity, reason }) => event_text(
             "quarantined",
             language,
             format!("Объект {entity} закрыт: {reason}"),
             format!("{entity} is closed: {reason}"),
             [("entity", entity.clone()), ("reason", reason.clone())],
         ),
-        OwnEvent::System(SysEvent::Released { entity }) => told(
+        SystemJournalEvent::System(SysEvent::Released { entity }) => event_text(
             "released",
             language,
             format!("Объект {entity} снова открыт"),
             format!("{entity} is open again"),
             [("entity", entity.clone())],
         ),
-        OwnEvent::System(SysEvent::MessageBuried { source, target, reason }) => told(
+        SystemJournalEvent::System(SysEvent::MessageBuried { source, target, reason }) => event_text(
             "message_buried",
             language,
             format!("Сообщение от {source} к {target} не доставлено: {reason}"),
             format!("a message from {source} to {target} cannot be delivered: {reason}"),
             [("source", source.clone()), ("target", target.clone()), ("reason", reason.clone())],
         ),
-        OwnEvent::System(SysEvent::LevelRaised { level }) => told(
+        SystemJournalEvent::System(SysEvent::LevelRaised { level }) => event_text(
             "level_raised",
             language,
             format!("Уровень возможностей поднят до {level}"),
             format!("the feature level was raised to {level}"),
             [("level", level.to_string())],
         ),
-        OwnEvent::Power(note) => {
+        SystemJournalEvent::Power(note) => {
             let PowerNote { short, russian, english } = note;
             let nodes = |state| {
-                let such = short.iter().filter(|(_, found)| **found == state);
-                such.map(|(node, _)| node.to_string()).collect::<Vec<_>>().join(" ")
+                let matching = short.iter().filter(|(_, found)| **found == state);
+                matching.map(|(node, _)| node.to_string()).collect::<Vec<_>>().join(" ")
             };
-            told(
+            event_text(
                 "power",
                 language,
                 russian.clone(),
@@ -154,16 +170,16 @@ pub fn tell_own(event: &OwnEvent, language: Language) -> EventText {
 
 /// Describes a case's exchanges with channels: their ids, their states, and the body hashes that prove what
 /// was sent and received (R-I2).
-fn tell_dealt(
+fn describe_exchanges(
     kind: &'static str,
     language: Language,
     (russian, english): (&str, &str),
-    dealt: &okno_domain::case::Dealt,
+    update: &okno_domain::case::ExchangeUpdate,
 ) -> EventText {
     let each = |show: &dyn Fn(&okno_domain::case::Exchange) -> String| {
-        dealt.exchanges.iter().map(|exchange| show(exchange)).collect::<Vec<_>>().join("; ")
+        update.exchanges.iter().map(|exchange| show(exchange)).collect::<Vec<_>>().join("; ")
     };
-    let facts = [
+    let details = [
         ("messages", each(&|exchange| exchange.id.clone())),
         ("channels", each(&|exchange| exchange.channel.clone())),
         ("states", each(&|exchange| exchange.state.name().to_owned())),
@@ -172,15 +188,18 @@ fn tell_dealt(
             "received_sha256",
             each(&|exchange| exchange.answer.as_ref().map(|body| hex(&body.sha256)).unwrap_or_default()),
         ),
-        ("ask", dealt.asking.as_ref().map(|asking| asking.code.clone()).unwrap_or_default()),
-        ("ask_state", dealt.asking.as_ref().map(|asking| asking.state.name().to_owned()).unwrap_or_default()),
+        ("ask", update.asking.as_ref().map(|asking| asking.code.clone()).unwrap_or_default()),
+        (
+            "ask_state",
+            update.asking.as_ref().map(|asking| asking.state.name().to_owned()).unwrap_or_default(),
+        ),
     ];
-    told(kind, language, russian.to_owned(), english.to_owned(), facts)
+    event_text(kind, language, russian.to_owned(), english.to_owned(), details)
 }
 
-fn tell_case(event: &Event, language: Language) -> EventText {
+fn describe_case(event: &Event, language: Language) -> EventText {
     match event {
-        Event::Opened(opened) => told(
+        Event::Opened(opened) => event_text(
             "opened",
             language,
             format!("Дело открыто: услуга {}, офис {}", opened.opening.service, opened.opening.office),
@@ -195,7 +214,7 @@ fn tell_case(event: &Event, language: Language) -> EventText {
                 ("warnings", opened.warnings.join("; ")),
             ],
         ),
-        Event::DocumentAdded(document) => told(
+        Event::DocumentAdded(document) => event_text(
             "document_added",
             language,
             format!("Принят документ № {}: {}", document.number, document.kind),
@@ -208,7 +227,7 @@ fn tell_case(event: &Event, language: Language) -> EventText {
                 ("reference", document.reference.clone()),
             ],
         ),
-        Event::DocumentRemoved { number } => told(
+        Event::DocumentRemoved { number } => event_text(
             "document_removed",
             language,
             format!("Документ № {number} исключён"),
@@ -230,7 +249,7 @@ fn tell_case(event: &Event, language: Language) -> EventText {
                     format!("{}: {} → {}", record.step.kind().name(), record.from.name(), record.to.name()),
                 )
             };
-            told(
+            event_text(
                 "stepped",
                 language,
                 russian,
@@ -255,12 +274,18 @@ fn tell_case(event: &Event, language: Language) -> EventText {
         }
         Event::Marked { mark } => {
             let (russian, english) = match mark {
-                Mark::DeadlineNear => ("Срок близко", "the deadline comes near"),
-                Mark::DeadlinePassed => ("Срок нарушен", "the deadline has passed"),
-                Mark::SuspensionOver => ("Срок приостановления истёк", "the suspension's term is over"),
-                Mark::StorageOver => ("Срок хранения результата истёк", "the storage term is over"),
+                Marker::DeadlineNear => ("Срок близко", "the deadline comes near"),
+                Marker::DeadlinePassed => ("Срок нарушен", "the deadline has passed"),
+                Marker::SuspensionOver => ("Срок приостановления истёк", "the suspension's term is over"),
+                Marker::StorageOver => ("Срок хранения результата истёк", "the storage term is over"),
             };
-            told("marked", language, russian.into(), english.into(), [("mark", mark.timer().to_owned())])
+            event_text(
+                "marked",
+                language,
+                russian.into(),
+                english.into(),
+                [("mark", mark.timer().to_owned())],
+            )
         }
         Event::TicketAnswered { answer } => {
             let (russian, english, state) = match answer {
@@ -272,7 +297,13 @@ fn tell_case(event: &Event, language: Language) -> EventText {
                     ("Очередь не приняла талон", "the queue refused the ticket", reason.as_str())
                 }
             };
-            told("ticket_answered", language, russian.into(), english.into(), [("answer", state.to_owned())])
+            event_text(
+                "ticket_answered",
+                language,
+                russian.into(),
+                english.into(),
+                [("answer", state.to_owned())],
+            )
         }
         Event::OfficerSet(assignment) => {
             let officer = &assignment.officer;
@@ -281,15 +312,18 @@ fn tell_case(event: &Event, language: Language) -> EventText {
             } else {
                 (format!("Дело принял сотрудник {officer}"), format!("taken over by officer {officer}"))
             };
-            told("officer_set", language, russian, english, [("officer", officer.clone())])
+            event_text("officer_set", language, russian, english, [("officer", officer.clone())])
         }
-        Event::Asked(dealt) => {
-            tell_dealt("asked", language, ("Направлены запросы", "channels were asked"), dealt)
+        Event::Asked(update) => {
+            describe_exchanges("asked", language, ("Направлены запросы", "channels were asked"), update)
         }
-        Event::Exchanged(dealt) => {
-            tell_dealt("exchanged", language, ("Сведения из каналов", "channels have answered"), dealt)
-        }
-        Event::LetterTaken(letter) => told(
+        Event::Exchanged(update) => describe_exchanges(
+            "exchanged",
+            language,
+            ("Сведения из каналов", "channels have answered"),
+            update,
+        ),
+        Event::LetterTaken(letter) => event_text(
             "letter_taken",
             language,
             format!("Поступило сообщение по каналу {}: {}", letter.channel, letter.letter.subject),
@@ -302,7 +336,7 @@ fn tell_case(event: &Event, language: Language) -> EventText {
                 ("sha256", hex(&letter.letter.body.sha256)),
             ],
         ),
-        Event::BodiesForgotten { exchanges, letters } => told(
+        Event::BodiesForgotten { exchanges, letters } => event_text(
             "bodies_forgotten",
             language,
             "Истёк год хранения сообщений".into(),
@@ -310,36 +344,38 @@ fn tell_case(event: &Event, language: Language) -> EventText {
             [("exchanges", exchanges.len().to_string()), ("letters", letters.len().to_string())],
         ),
         // The number is omitted here. The case itself shows it, and only from acceptance on.
-        Event::NumberGiven(_) => told(
+        Event::NumberGiven(_) => event_text(
             "number_given",
             language,
             "Номер дела зарезервирован".into(),
             "a case number is reserved".into(),
             [],
         ),
-        Event::Listed { .. } => told(
+        Event::Listed { .. } => event_text(
             "listed",
             language,
             "Дело внесено в поиск по фамилии, телефону и сотруднику".into(),
             "the case is found by names, telephones and officer".into(),
             [],
         ),
-        Event::Handover(event) => crate::features::handover::convert::tell(event, language),
-        Event::ApplicantsCorrected(corrected) => corrections::tell(corrected, language),
-        Event::Printed(print) => crate::features::forms::convert::tell(print, language),
-        Event::Scanned { what, scan } => crate::features::scans::convert::tell(*what, scan, language),
-        Event::Signed(signed) => crate::features::signatures::convert::tell(signed, false, language),
-        Event::SignatureChecked(signed) => crate::features::signatures::convert::tell(signed, true, language),
-        Event::ScanRemoved { document } => told(
+        Event::Handover(event) => crate::features::handover::convert::describe(event, language),
+        Event::ApplicantsCorrected(corrected) => corrections::describe(corrected, language),
+        Event::Printed(print) => crate::features::forms::convert::describe(print, language),
+        Event::Scanned { what, scan } => crate::features::scans::convert::describe(*what, scan, language),
+        Event::Signed(signed) => crate::features::signatures::convert::describe(signed, false, language),
+        Event::SignatureChecked(signed) => {
+            crate::features::signatures::convert::describe(signed, true, language)
+        }
+        Event::ScanRemoved { document } => event_text(
             "scan_removed",
             language,
             format!("Скан документа № {document} исключён"),
             format!("the scan of document {document} removed"),
             [("document", document.to_string())],
         ),
-        Event::NoticesChosen(choice) => crate::features::notices::convert::tell_choice(choice, language),
-        Event::Noticed(noticed) => crate::features::notices::convert::tell(noticed, language),
-        Event::TimersSet => told(
+        Event::NoticesChosen(choice) => crate::features::notices::convert::describe_choice(choice, language),
+        Event::Noticed(noticed) => crate::features::notices::convert::describe(noticed, language),
+        Event::TimersSet => event_text(
             "timers_set",
             language,
             "Напоминания о сроке переставлены по новому производственному календарю".into(),

@@ -8,7 +8,7 @@ pub(crate) mod watch;
 
 use crate::{
     access::scope::Scope,
-    backend::{Backend, WriteRequest, case_not_here, wrong_reply},
+    backend::{Backend, WriteRequest, case_not_in_replica, unexpected_reply},
     failure::{Failure, Language},
     middleware::CallContext,
     node_backend::NodeBackend,
@@ -22,8 +22,8 @@ use okno_domain::{
     entity::{EntityRef, Kind},
     ids::case_id,
     level,
-    number::{CaseNumber, NotANumber},
-    people::{TypedName, applicant_key},
+    number::{CaseNumber, InvalidNumber},
+    people::{NameQuery, applicant_key},
     refusal::{DIRECTORY_ENTRY_UNKNOWN, refuse},
     typed::{self, with_known},
 };
@@ -73,16 +73,16 @@ impl Backend {
 
     /// On an office server, refuses a filter that needs cases missing from the replica: closed cases and
     /// those of other offices.
-    fn expect_copied(&self, filter: &CaseFilter, scope: &Scope) -> Result<(), Failure> {
+    fn expect_in_replica(&self, filter: &CaseFilter, scope: &Scope) -> Result<(), Failure> {
         let Some(own) = self.platform.office() else { return Ok(()) };
         let only_own =
             matches!(scope, Scope::Offices(offices) if offices.iter().all(|office| office == own.code()));
-        let copied = match filter {
+        let in_replica = match filter {
             CaseFilter::State { state, .. } if okno_runtime::office::CLOSED.contains(state) => false,
             CaseFilter::State { office: None, .. } | CaseFilter::Deadline { office: None, .. } => only_own,
             other => office_of(other).is_none_or(|office| office == own.code()),
         };
-        if copied { Ok(()) } else { Err(crate::platform::line_needed()) }
+        if in_replica { Ok(()) } else { Err(crate::platform::link_needed()) }
     }
 
     /// Refuses a caller who is no officer of the case, and records the denial. Handlers call it before they store a file.
@@ -95,7 +95,8 @@ impl Backend {
     /// Loads a case, checks that the caller may read it, and records the read in the security log.
     pub fn readable_case(&self, context: &CallContext, id: &str) -> Result<Read<Case>, Failure> {
         let scope = self.scope(context)?;
-        let case = self.query.case(id).map_err(|error| self.unreadable(error))?.ok_or_else(case_unknown)?;
+        let case =
+            self.query.case(id).map_err(|error| self.storage_failure(error))?.ok_or_else(case_unknown)?;
         self.check_scope(context, &scope, &case.value.head().office)?;
         self.record_read(context, id)?;
         Ok(case)
@@ -123,7 +124,7 @@ async fn open_case(
     request: WriteRequest,
     mut message: v1::OpenCaseRequest,
 ) -> Result<v1::OpenCaseResponse, Failure> {
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let command = convert::open_from(message)?;
     // The id derives from the request, so that a retry opens the same case.
     let id = case_id(&request.principal, request.request_id);
@@ -132,7 +133,7 @@ async fn open_case(
         (Reply::Opened { state, warnings }, meta) => {
             Ok(v1::OpenCaseResponse { meta, case_id: id, state: convert::state(state).into(), warnings })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -151,7 +152,7 @@ async fn add_document(
         (Reply::DocumentDoubted { document, warnings }, meta) => {
             Ok(v1::AddDocumentResponse { meta, document_number: document, warnings })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -165,7 +166,7 @@ async fn remove_document(
     let command = Command::RemoveDocument { document: message.document_number };
     match backend.command_to::<Case>(&context, request, target, command).await? {
         (Reply::DocumentRemoved, meta) => Ok(v1::RemoveDocumentResponse { meta }),
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -179,7 +180,7 @@ async fn advance_case(
     let command = Command::Advance { step: convert::step_from(message.step)? };
     match backend.command_to::<Case>(&context, request, target, command).await? {
         (Reply::Advanced(advanced), meta) => Ok(advanced_response(advanced, meta)),
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -194,7 +195,7 @@ async fn take_over_case(
         (Reply::TakenOver { officer, before }, meta) => {
             Ok(v1::TakeOverCaseResponse { meta, officer, officer_before: before })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -209,7 +210,7 @@ async fn correct_applicants(
     let command = Command::CorrectApplicants { applicants, reason: message.reason };
     match backend.command_to::<Case>(&context, request, target, command).await? {
         (Reply::Corrected { warnings }, meta) => Ok(v1::CorrectApplicantsResponse { meta, warnings }),
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -219,7 +220,7 @@ async fn get_case(
     message: v1::GetCaseRequest,
 ) -> Result<v1::GetCaseResponse, Failure> {
     let target = case_ref(&message.case_id)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let case = backend.readable_case(&context, &target.id)?;
     let world = backend.query.world();
     Ok(v1::GetCaseResponse {
@@ -234,38 +235,38 @@ async fn list_cases(
     message: v1::ListCasesRequest,
 ) -> Result<v1::ListCasesResponse, Failure> {
     let (filter, canonical) = filter_from(message.filter.as_ref())?;
-    let filter = backend.filter_typed(filter);
+    let filter = backend.resolve_filter(filter);
     let canonical = canonical.as_bytes();
     let page = backend.page(&context, message.page_size, CASES_PAGE, canonical, &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
-    backend.needs_level(&context, level_of(&filter)).await?;
-    backend.read_point(&context, message.read.as_ref()).await?;
-    let filter = backend.taken_in_as(filter, message.filter.as_ref())?;
+    backend.require_level(&context, level_of(&filter)).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let filter = backend.resolve_applicant_filter(filter, message.filter.as_ref())?;
     let scope = backend.scope(&context)?;
     if let Some(office) = office_of(&filter) {
         backend.check_scope(&context, &scope, office)?;
     }
     // The scope filters the result below.
     context.audit.access_granted();
-    backend.expect_copied(&filter, &scope)?;
+    backend.expect_in_replica(&filter, &scope)?;
     backend.record_read(&context, &subject_of(&filter))?;
-    let found = backend.long_read(|| backend.query.list_cases(&filter, after.as_ref(), page.size))?;
-    if found.lost {
+    let found = backend.blocking_read(|| backend.query.list_cases(&filter, after.as_ref(), page.size))?;
+    if found.cursor_lost {
         return Err(Failure::page_token_stale());
     }
     if found.cases.is_empty() && after.is_none() {
         backend.expect_known(&context, &filter).await?;
         // An empty search by applicant number is not refused: reception runs it for every visitor and must be
         // able to continue.
-        let sought = matches!(
+        let is_search = matches!(
             filter,
             CaseFilter::Number(_)
                 | CaseFilter::Name { .. }
                 | CaseFilter::Phone { .. }
                 | CaseFilter::Office(_)
         );
-        if sought && backend.platform.office().is_some() {
-            return Err(case_not_here());
+        if is_search && backend.platform.office().is_some() {
+            return Err(case_not_in_replica());
         }
     }
     let readable = found.cases.iter().filter(|case| scope.covers(&case.value.head().office));
@@ -291,11 +292,11 @@ async fn get_case_history(
         None => 0,
         Some(position) => u64::from_be_bytes(position.try_into().map_err(|_| Failure::page_token_stale())?),
     };
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
     backend.readable_case(&context, &target.id)?;
     // Reads one more than the page holds, to know whether there is another page.
-    let mut found = backend.long_read(|| backend.query.history(&target, after, page.size + 1))?;
+    let mut found = backend.blocking_read(|| backend.query.history(&target, after, page.size + 1))?;
     let more = found.len() > page.size;
     found.truncate(page.size);
     let next_page_token = match found.last() {
@@ -320,12 +321,12 @@ async fn watch_cases(
     let options =
         v1::ReadOptions { consistency: consistency.into(), resume_token: message.resume_token.clone() };
     if message.case_id.is_empty() {
-        backend.read_point(&context, Some(&options)).await?;
+        backend.read_barrier(&context, Some(&options)).await?;
         if !message.office.is_empty() {
-            message.office = backend.office_typed(&message.office);
+            message.office = backend.resolve_office(&message.office);
             // An office that is not in the directory and has no cases would never produce an event.
             let of_office = CaseFilter::Office(message.office.clone());
-            let found = backend.long_read(|| backend.query.list_cases(&of_office, None, 1))?;
+            let found = backend.blocking_read(|| backend.query.list_cases(&of_office, None, 1))?;
             if found.cases.is_empty() {
                 backend.expect_office(&context, &message.office).await?;
             }
@@ -335,7 +336,7 @@ async fn watch_cases(
         backend.record_read(&context, &format!("watch office={}", message.office))?;
     } else {
         let target = case_ref(&message.case_id)?;
-        backend.read_point(&context, Some(&options)).await?;
+        backend.read_barrier(&context, Some(&options)).await?;
         backend.readable_case(&context, &target.id)?;
         message.case_id = target.id;
     }
@@ -362,15 +363,15 @@ fn advanced_response(advanced: Advanced, meta: Option<v1::WriteMeta>) -> v1::Adv
 /// Converts a commit's events into human-readable journal events.
 fn journal_events(entry: &HistoryEntry, language: Language) -> impl Iterator<Item = v1::JournalEvent> {
     (0_u32..).zip(&entry.events).map(move |(number, event)| {
-        let told = history::tell(event, language);
+        let given = history::describe(event, language);
         v1::JournalEvent {
             index: entry.index,
             number,
             time: wire::timestamp(entry.time_ms),
             actor: actor(&entry.origin.principal, &entry.origin.workstation, ""),
-            kind: told.kind.to_owned(),
-            text: told.text,
-            details: told.details,
+            kind: given.kind.to_owned(),
+            text: given.text,
+            details: given.details,
         }
     })
 }
@@ -378,13 +379,17 @@ fn journal_events(entry: &HistoryEntry, language: Language) -> impl Iterator<Ite
 impl Backend {
     /// Resolves a filter by applicant number. The typed text may have several forms, and the first one that
     /// has cases is used. If none has, or for another kind of filter, `filter` is returned unchanged.
-    fn taken_in_as(&self, filter: CaseFilter, told: Option<&v1::CaseFilter>) -> Result<CaseFilter, Failure> {
-        let Some(v1::case_filter::By::Applicant(text)) = told.and_then(|told| told.by.as_ref()) else {
+    fn resolve_applicant_filter(
+        &self,
+        filter: CaseFilter,
+        given: Option<&v1::CaseFilter>,
+    ) -> Result<CaseFilter, Failure> {
+        let Some(v1::case_filter::By::Applicant(text)) = given.and_then(|given| given.by.as_ref()) else {
             return Ok(filter);
         };
         for key in typed::applicant_numbers(text).iter().filter_map(|form| applicant_key(form)) {
             let form = CaseFilter::Applicant(key);
-            if !self.long_read(|| self.query.list_cases(&form, None, 1))?.cases.is_empty() {
+            if !self.blocking_read(|| self.query.list_cases(&form, None, 1))?.cases.is_empty() {
                 return Ok(form);
             }
         }
@@ -406,7 +411,7 @@ fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), 
         By::Applicant(text) => {
             let text = typed::applicant_number(text);
             // Text without a digit is a name, not a number, and would match nothing.
-            let number = Some(&text).filter(|text| text.contains(|letter: char| letter.is_ascii_digit()));
+            let number = Some(&text).filter(|text| text.contains(|ch: char| ch.is_ascii_digit()));
             let key = number.and_then(|number| applicant_key(number)).ok_or_else(|| {
                 Failure::field(
                     "filter.applicant",
@@ -446,12 +451,12 @@ fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), 
         }
         By::Number(text) => match text.parse::<CaseNumber>() {
             Ok(number) => Ok((CaseFilter::Number(number), format!("number {number}"))),
-            Err(NotANumber::CheckDigit) => Err(Failure::field(
+            Err(InvalidNumber::CheckDigit) => Err(Failure::field(
                 "filter.number",
                 "контрольная цифра не сходится: в номере ошибка",
                 "the check digit is wrong: there is a mistake in the number",
             )),
-            Err(NotANumber::Form) => Err(Failure::field(
+            Err(InvalidNumber::Form) => Err(Failure::field(
                 "filter.number",
                 "ожидается не меньше 11 цифр",
                 "expected at least 11 digits",
@@ -459,7 +464,7 @@ fn filter_from(filter: Option<&v1::CaseFilter>) -> Result<(CaseFilter, String), 
         },
         By::Name(by) => {
             required("filter.name.office", &by.office)?;
-            let name = TypedName::parse(&by.text).ok_or_else(|| {
+            let name = NameQuery::parse(&by.text).ok_or_else(|| {
                 Failure::field("filter.name.text", "ожидается фамилия", "expected a last name")
             })?;
             let canonical = format!("name {} {}", by.office, name.text());

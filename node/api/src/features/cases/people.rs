@@ -179,7 +179,7 @@ fn identity_from(
     document: Option<v1::IdentityDocument>,
 ) -> Converted<Option<domain::IdentityDocument>> {
     let Some(document) = document else { return Ok(None) };
-    let kind = typed::meant(&document.kind, domain::IdentityDocument::KINDS).unwrap_or(&document.kind);
+    let kind = typed::resolve(&document.kind, domain::IdentityDocument::KINDS).unwrap_or(&document.kind);
     Ok(Some(domain::IdentityDocument {
         kind: kind.to_owned(),
         series: typed::series(kind, &document.series),

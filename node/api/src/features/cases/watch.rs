@@ -2,14 +2,14 @@
 //!
 //! The journal serves as the buffer. A slow client is only further behind in it and uses no extra memory, and
 //! it can resume by log index on any node. A stream is closed only if its client reads nothing for
-//! [`SLOW_MAX`].
+//! [`STALL_TIMEOUT`].
 
 use super::{convert, history};
 use crate::{
     access::scope::Scope,
     backend::Backend,
     failure::{Failure, Language},
-    journal_stream::{self, News, Reader},
+    journal_stream::{self, Subscriber, Wakeup},
     middleware::CallContext,
     wire,
 };
@@ -26,9 +26,9 @@ use tonic::Status;
 /// The maximum number of journal rows read in one batch, so that the reads of many watches interleave.
 const ROWS_MAX: usize = 256;
 /// The time after which the stream of a client that reads nothing is closed. The client can then resume.
-pub const SLOW_MAX: Duration = Duration::from_secs(30);
+pub const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 /// The maximum number of cases whose office and state one watch caches.
-const KNOWN_MAX: usize = 10_000;
+const CACHE_MAX: usize = 10_000;
 
 pub type WatchStream = Pin<Box<dyn Stream<Item = Result<v1::WatchCasesResponse, Status>> + Send>>;
 
@@ -47,9 +47,9 @@ pub fn start(
     let permit = permit.map_err(|_| Failure::exhausted("WATCHES_FULL", "too many watches on this node"))?;
     let after = match message.resume_token.as_str() {
         "" => backend.query.applied().0,
-        token => backend.tokens.open_resume(token).map_err(|_| Failure::page_token_stale())?,
+        token => backend.tokens.decode_resume(token).map_err(|_| Failure::page_token_stale())?,
     };
-    let watch = |reader| {
+    let watch = |subscriber| {
         let watch = Watch {
             backend: backend.clone(),
             language: context.language,
@@ -57,8 +57,8 @@ pub fn start(
             office: Some(message.office.clone()).filter(|office| !office.is_empty()),
             scope,
             after,
-            known: HashMap::new(),
-            reader,
+            cache: HashMap::new(),
+            subscriber,
         };
         watch.run()
     };
@@ -74,12 +74,12 @@ struct Watch {
     /// The log index up to which every change has been sent or filtered out.
     after: u64,
     /// The cached office and state of the cases seen so far, by case id.
-    known: HashMap<String, (String, State)>,
-    reader: Reader<v1::WatchCasesResponse>,
+    cache: HashMap<String, (String, State)>,
+    subscriber: Subscriber<v1::WatchCasesResponse>,
 }
 
 /// A commit that changed a case.
-struct Moved {
+struct CaseCommit {
     index: u64,
     time_ms: i64,
     id: String,
@@ -100,12 +100,12 @@ impl Watch {
             // The journal is read before waiting, because commits may have been applied before the
             // subscription.
             loop {
-                let (moved, through) = match self.look() {
+                let (commit, through) = match self.read_batch() {
                     Ok(found) => found,
                     Err(failure) => return Some(failure),
                 };
-                for one in moved {
-                    if let Err(end) = self.tell(one).await {
+                for one in commit {
+                    if let Err(end) = self.send_commit(one).await {
                         return end;
                     }
                 }
@@ -115,9 +115,9 @@ impl Watch {
                     break;
                 }
             }
-            match self.reader.news(&self.backend, &mut slices).await {
-                Ok(News::Applied) => {}
-                Ok(News::Quiet) => {
+            match self.subscriber.wait(&self.backend, &mut slices).await {
+                Ok(Wakeup::Applied) => {}
+                Ok(Wakeup::Idle) => {
                     if let Err(end) = self.send_progress().await {
                         return end;
                     }
@@ -129,27 +129,27 @@ impl Watch {
 
     /// Reads the next batch of the journal. Returns the commits that changed cases, and the index up to which
     /// it has read.
-    fn look(&self) -> Result<(Vec<Moved>, u64), Failure> {
+    fn read_batch(&self) -> Result<(Vec<CaseCommit>, u64), Failure> {
         if let Some(id) = &self.case {
             let through = self.backend.query.applied().0;
             let target = EntityRef { kind: Kind::Case, id: id.clone() };
             let found =
-                self.backend.long_read(|| self.backend.query.history(&target, self.after, ROWS_MAX))?;
+                self.backend.blocking_read(|| self.backend.query.history(&target, self.after, ROWS_MAX))?;
             let full = found.len() == ROWS_MAX;
             let last = found.last().map_or(0, |entry| entry.index);
-            let moved = found.into_iter().map(|entry| Moved {
+            let commit = found.into_iter().map(|entry| CaseCommit {
                 index: entry.index,
                 time_ms: entry.time_ms,
                 id: id.clone(),
                 origin: entry.origin,
                 events: entry.events,
             });
-            return Ok((moved.collect(), if full { last } else { through.max(last) }));
+            return Ok((commit.collect(), if full { last } else { through.max(last) }));
         }
-        let found = self.backend.long_read(|| self.backend.query.changes(self.after, ROWS_MAX))?;
-        let moved = found.changes.into_iter().filter_map(|change| {
+        let found = self.backend.blocking_read(|| self.backend.query.changes(self.after, ROWS_MAX))?;
+        let commit = found.changes.into_iter().filter_map(|change| {
             let entity = change.entity.filter(|entity| entity.kind == Kind::Case)?;
-            Some(Moved {
+            Some(CaseCommit {
                 index: change.index,
                 time_ms: change.decided_ms,
                 id: entity.id,
@@ -157,57 +157,58 @@ impl Watch {
                 events: change.events,
             })
         });
-        Ok((moved.collect(), found.through))
+        Ok((commit.collect(), found.through))
     }
 
-    async fn tell(&mut self, moved: Moved) -> Result<(), Option<Failure>> {
-        let (office, mut state) = self.facts(&moved).map_err(Some)?;
+    async fn send_commit(&mut self, commit: CaseCommit) -> Result<(), Option<Failure>> {
+        let (office, mut state) = self.office_and_state(&commit).map_err(Some)?;
         let wanted =
             self.office.as_ref().is_none_or(|wanted| *wanted == office) && self.scope.covers(&office);
-        let count = moved.events.len();
-        for (number, event) in moved.events.iter().enumerate() {
+        let count = commit.events.len();
+        for (number, event) in commit.events.iter().enumerate() {
             state = state_after(event).unwrap_or(state);
             if !wanted {
                 continue;
             }
-            let told = history::tell(event, self.language);
+            let described = history::describe(event, self.language);
             let event = v1::JournalEvent {
-                index: moved.index,
+                index: commit.index,
                 number: u32::try_from(number).unwrap_or(u32::MAX),
-                time: wire::timestamp(moved.time_ms),
-                actor: wire::actor(&moved.origin.principal, &moved.origin.workstation, ""),
-                kind: told.kind.to_owned(),
-                text: told.text,
-                details: told.details,
+                time: wire::timestamp(commit.time_ms),
+                actor: wire::actor(&commit.origin.principal, &commit.origin.workstation, ""),
+                kind: described.kind.to_owned(),
+                text: described.text,
+                details: described.details,
             };
             let changed = v1::CaseChanged {
-                case_id: moved.id.clone(),
+                case_id: commit.id.clone(),
                 event: Some(event),
                 state: convert::state(state).into(),
             };
             // Only a commit's last event advances the resume token. A client that resumes earlier gets the
             // whole commit again, so events may repeat but are never lost.
-            let told_through = if number + 1 == count { moved.index } else { moved.index - 1 };
-            self.send(told_through, WireChange::Changed(changed)).await?;
+            let sent_through = if number + 1 == count { commit.index } else { commit.index - 1 };
+            self.send(sent_through, WireChange::Changed(changed)).await?;
         }
-        if self.known.len() >= KNOWN_MAX {
-            self.known.clear();
+        if self.cache.len() >= CACHE_MAX {
+            self.cache.clear();
         }
-        self.known.insert(moved.id, (office, state));
+        self.cache.insert(commit.id, (office, state));
         Ok(())
     }
 
     /// Returns the case's office and its state before the commit, as far as this watch knows it.
-    fn facts(&self, moved: &Moved) -> Result<(String, State), Failure> {
-        if let Some(AnyEvent::Case(Event::Opened(opened))) = moved.events.first() {
+    fn office_and_state(&self, commit: &CaseCommit) -> Result<(String, State), Failure> {
+        if let Some(AnyEvent::Case(Event::Opened(opened))) = commit.events.first() {
             return Ok((opened.opening.office.clone(), State::Draft));
         }
-        if let Some(known) = self.known.get(&moved.id) {
-            return Ok(known.clone());
+        if let Some(cache) = self.cache.get(&commit.id) {
+            return Ok(cache.clone());
         }
         // For a case not seen before, the current state is used. It is correct for a watch that has caught
         // up.
-        let case = self.backend.query.case(&moved.id).map_err(|error| self.backend.unreadable(error))?;
+        let case =
+            self.backend.query.case(&commit.id).map_err(|error| self.backend.storage_failure(error))?;
         Ok(case.map_or((String::new(), State::Unopened), |case| {
             (case.value.head().office.clone(), case.value.state())
         }))
@@ -223,7 +224,7 @@ impl Watch {
             served_by: self.backend.node_id,
             change: Some(change),
         };
-        self.reader.send(response).await
+        self.subscriber.send(response).await
     }
 }
 
@@ -232,7 +233,7 @@ fn state_after(event: &AnyEvent) -> Option<State> {
         AnyEvent::Case(Event::Opened(_)) => Some(State::Draft),
         AnyEvent::Case(Event::Stepped(stepped)) => Some(stepped.life.state()),
         AnyEvent::Case(Event::Asked(dealt) | Event::Exchanged(dealt)) => {
-            dealt.life.as_ref().map(okno_domain::case::Life::state)
+            dealt.life.as_ref().map(okno_domain::case::Lifecycle::state)
         }
         _ => None,
     }

@@ -132,7 +132,7 @@ mod tests {
         for (kind, record) in shipped.iter().flat_map(|file| records(&file.text).expect("TOML")) {
             let file = of_file(kind, &record);
             let code = file.get("code").map_or("", String::as_str);
-            let told = match kind {
+            let served = match kind {
                 "service" => of_service(&service(catalogue.service(code).expect("loaded"), &catalogue)),
                 "authority" => of_authority(&authority(catalogue.authority(code).expect("loaded"))),
                 _ => {
@@ -141,7 +141,7 @@ mod tests {
                     of_calendar(&calendar(loaded, 0))
                 }
             };
-            assert_eq!(compare(&told, &file), [], "{kind} {code}");
+            assert_eq!(compare(&served, &file), [], "{kind} {code}");
             seen += 1;
         }
         assert!(seen > 20, "{seen} records");

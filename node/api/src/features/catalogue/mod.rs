@@ -4,9 +4,9 @@
 pub(crate) mod convert;
 
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::queue::bookings::Among,
+    features::queue::bookings::BookingScope,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
@@ -30,7 +30,7 @@ impl Backend {
         context: &CallContext,
         read: Option<&v1::ReadOptions>,
     ) -> Result<(Option<v1::ReadMeta>, Arc<Catalogue>), Failure> {
-        self.read_point(context, read).await?;
+        self.read_barrier(context, read).await?;
         let meta = self.read_meta();
         Ok((meta, self.query.world().catalogue.clone()))
     }
@@ -52,17 +52,18 @@ async fn load_catalogue(
         message.files.into_iter().map(|file| SourceFile::new(file.path, file.text)).collect();
     // The files may refer to existing records, such as an authority loaded earlier. The leader validates the
     // load again when it decides.
-    let present = backend.query.world().catalogue.clone();
+    let current = backend.query.world().catalogue.clone();
     let load =
-        files::read(&sources, &present).map_err(|problems| Failure::Refused(check::refusal(&problems)))?;
+        files::read(&sources, &current).map_err(|problems| Failure::Refused(check::refusal(&problems)))?;
     let target = EntityRef { kind: Kind::Catalogue, id: ENTITY_ID.to_owned() };
     let command = AnyCommand::Catalogue(Command::Load(load));
     match backend.command(&context, request, target, command).await? {
         (AnyReply::Catalogue(Reply::Loaded { version, changed, unchanged }), meta) => {
-            let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::AllOffices).await;
+            let hindered_bookings =
+                backend.hindered_after(&context, meta.as_ref(), BookingScope::AllOffices).await;
             Ok(v1::LoadCatalogueResponse { meta, version, changed, unchanged, hindered_bookings })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 

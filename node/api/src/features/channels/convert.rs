@@ -8,15 +8,15 @@ use crate::{
 use bytes::Bytes;
 use okno_domain::{
     channel::{
-        Breaker, Mode, NewLetter, Outgoing, Said, Settled, SubAnswer, SubAsk, SubRequest, Take, Token,
-        Verdict, Which, notes::Postponed,
+        Breaker, Mode, NewInbound, NewSubRequest, Outgoing, Selection, Settled, SubAnswer, SubRequest, Take,
+        Token, Verdict, VerdictKind, notes::Postponed,
     },
     entity::{EntityRef, Kind},
     exchange::{BODY_BYTES_MAX, BodyRef, CODE_MAX, Content, Outcome},
     refusal::{BODY_TOO_LARGE, CALL_TOO_LARGE, refuse},
 };
 use okno_proto::v1::{self, verdict::Said as Wire};
-use okno_runtime::channels::{ChannelHead, Delivered, Session};
+use okno_runtime::channels::{ChannelHead, DeliveryRef, Session};
 
 /// The maximum number of items in one call. This is the domain's limit, checked here before a command is
 /// built.
@@ -60,19 +60,19 @@ pub fn software_from(text: &str) -> String {
 /// Validates how many messages and bytes a call wants to lease. Zero messages means none, and zero bytes
 /// means the maximum.
 pub fn take_from(messages: u32, bytes: u32) -> Converted<Take> {
-    let most = u32::from(okno_domain::channel::TAKE_MAX);
-    if messages > most {
+    let max = u32::from(okno_domain::channel::TAKE_MAX);
+    if messages > max {
         return Err(Failure::field(
             "messages",
-            &format!("не более {most}"),
-            &format!("expected at most {most}"),
+            &format!("не более {max}"),
+            &format!("expected at most {max}"),
         ));
     }
     let bytes = if bytes == 0 { TAKE_BYTES_MAX } else { bytes.min(TAKE_BYTES_MAX) };
     Ok(Take { messages: u16::try_from(messages).unwrap_or(okno_domain::channel::TAKE_MAX), bytes })
 }
 
-pub fn within_call(items: usize) -> Converted<()> {
+pub fn check_item_count(items: usize) -> Converted<()> {
     if items > ITEMS_MAX {
         return Err(Failure::Refused(refuse(CALL_TOO_LARGE).with("items", format!("at most {ITEMS_MAX}"))));
     }
@@ -94,16 +94,16 @@ pub fn token(text: &str) -> Token {
     text.parse().unwrap_or(Token { generation: 0, term: 0, sequence: 0 })
 }
 
-pub fn delivered_from(names: Vec<v1::DeliveryName>) -> Converted<Vec<Delivered>> {
-    within_call(names.len())?;
+pub fn delivered_from(names: Vec<v1::DeliveryName>) -> Converted<Vec<DeliveryRef>> {
+    check_item_count(names.len())?;
     Ok(names
         .into_iter()
-        .map(|name| Delivered { token: token(&name.token), id: cut(name.message_id) })
+        .map(|name| DeliveryRef { token: token(&name.token), id: truncate_id(name.message_id) })
         .collect())
 }
 
 /// Truncates a caller-supplied id to 160 characters. Valid ids have at most 128.
-pub fn cut(mut id: String) -> String {
+pub fn truncate_id(mut id: String) -> String {
     if let Some((end, _)) = id.char_indices().nth(160) {
         id.truncate(end);
     }
@@ -111,30 +111,30 @@ pub fn cut(mut id: String) -> String {
 }
 
 pub fn verdicts_from(verdicts: Vec<v1::Verdict>) -> Converted<Vec<Verdict>> {
-    within_call(verdicts.len())?;
-    verdicts.into_iter().enumerate().map(|(place, verdict)| verdict_from(place, verdict)).collect()
+    check_item_count(verdicts.len())?;
+    verdicts.into_iter().enumerate().map(|(index, verdict)| verdict_from(index, verdict)).collect()
 }
 
-fn verdict_from(place: usize, verdict: v1::Verdict) -> Converted<Verdict> {
+fn verdict_from(index: usize, verdict: v1::Verdict) -> Converted<Verdict> {
     let said = match verdict.said {
         Some(Wire::Complete(v1::CompleteMessage { summary, body })) => {
-            Said::Complete { summary, body: body.map(content).transpose()? }
+            VerdictKind::Complete { summary, body: body.map(content).transpose()? }
         }
-        Some(Wire::Fail(v1::FailMessage { reason, retry_after_ms, body })) => Said::Fail {
+        Some(Wire::Fail(v1::FailMessage { reason, retry_after_ms, body })) => VerdictKind::Fail {
             reason,
             retry_after_ms: (retry_after_ms > 0).then_some(retry_after_ms),
             body: body.map(content).transpose()?,
         },
         Some(Wire::Reject(v1::RejectMessage { reason, body })) => {
-            Said::Reject { reason, body: body.map(content).transpose()? }
+            VerdictKind::Reject { reason, body: body.map(content).transpose()? }
         }
-        Some(Wire::Progress(v1::ReportProgress { text })) => Said::Progress { text },
-        Some(Wire::Ask(v1::AskOthers { requests })) => {
-            Said::Ask { requests: requests.into_iter().map(sub_ask_from).collect::<Converted<_>>()? }
-        }
-        Some(Wire::Awaited(_)) => Said::Await,
+        Some(Wire::Progress(v1::ReportProgress { text })) => VerdictKind::Progress { text },
+        Some(Wire::Ask(v1::AskOthers { requests })) => VerdictKind::Ask {
+            requests: requests.into_iter().map(sub_request_from).collect::<Converted<_>>()?,
+        },
+        Some(Wire::Awaited(_)) => VerdictKind::Await,
         Some(Wire::Postpone(v1::PostponeMessage { reason, retry_after_ms, body, anew, dead })) => {
-            Said::Postpone(Postponed {
+            VerdictKind::Postpone(Postponed {
                 reason,
                 retry_after_ms,
                 body: body.map(content).transpose()?,
@@ -144,17 +144,17 @@ fn verdict_from(place: usize, verdict: v1::Verdict) -> Converted<Verdict> {
         }
         None => {
             return Err(Failure::field(
-                &format!("verdicts[{place}]"),
+                &format!("verdicts[{index}]"),
                 "ожидается complete, fail, reject, progress или ask",
                 "expected complete, fail, reject, progress or ask",
             ));
         }
     };
-    Ok(Verdict { id: cut(verdict.message_id), token: token(&verdict.token), said })
+    Ok(Verdict { id: truncate_id(verdict.message_id), token: token(&verdict.token), said })
 }
 
-fn sub_ask_from(request: v1::OtherRequest) -> Converted<SubAsk> {
-    Ok(SubAsk {
+fn sub_request_from(request: v1::OtherRequest) -> Converted<NewSubRequest> {
+    Ok(NewSubRequest {
         channel: request.channel,
         kind: request.kind,
         key: request.key,
@@ -164,12 +164,12 @@ fn sub_ask_from(request: v1::OtherRequest) -> Converted<SubAsk> {
     })
 }
 
-pub fn letters_from(letters: Vec<v1::NewLetter>) -> Converted<Vec<NewLetter>> {
-    within_call(letters.len())?;
+pub fn inbound_from(letters: Vec<v1::NewLetter>) -> Converted<Vec<NewInbound>> {
+    check_item_count(letters.len())?;
     letters
         .into_iter()
         .map(|letter| {
-            Ok(NewLetter {
+            Ok(NewInbound {
                 outside_id: letter.outside_id,
                 about: letter.about,
                 kind: letter.kind,
@@ -180,10 +180,10 @@ pub fn letters_from(letters: Vec<v1::NewLetter>) -> Converted<Vec<NewLetter>> {
         .collect()
 }
 
-pub fn which_from(message_ids: Vec<String>, oldest: u32) -> Converted<Which> {
+pub fn which_from(message_ids: Vec<String>, oldest: u32) -> Converted<Selection> {
     match (message_ids.is_empty(), oldest) {
-        (false, 0) => Ok(Which::Named(message_ids)),
-        (true, 1..) => Ok(Which::Oldest(u16::try_from(oldest).unwrap_or(u16::MAX))),
+        (false, 0) => Ok(Selection::Named(message_ids)),
+        (true, 1..) => Ok(Selection::Oldest(u16::try_from(oldest).unwrap_or(u16::MAX))),
         _ => Err(Failure::field(
             "message_ids",
             "ожидаются номера сообщений либо число самых старых",
@@ -297,7 +297,7 @@ pub fn state(head: &ChannelHead, again_ms: Option<i64>) -> v1::ChannelState {
     }
 }
 
-pub fn figures(head: &ChannelHead, language: Language) -> v1::ChannelFigures {
+pub fn stats(head: &ChannelHead, language: Language) -> v1::ChannelFigures {
     let root = &head.root;
     let until = match root.account.breaker {
         Breaker::Open { until_ms, .. } => timestamp(until_ms),

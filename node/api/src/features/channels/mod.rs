@@ -4,10 +4,10 @@
 pub(crate) mod convert;
 
 use crate::{
-    access::scope::Letters,
-    backend::{Backend, WriteRequest, wrong_reply},
+    access::scope::MessageCategory,
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::exchanges::body_forgotten,
+    features::exchanges::body_expired,
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
@@ -16,7 +16,7 @@ use crate::{
 use bytes::Bytes;
 use okno_domain::{
     catalogue::{self, SourceFile, check},
-    channel::{Channel, Command, LetterState, MessageState, Mode, Reply, files, settings},
+    channel::{Channel, Command, InboundState, MessageState, Mode, Reply, files, settings},
     entity::{EntityRef, Kind},
     exchange::BodyRef,
     feed, level,
@@ -26,7 +26,7 @@ use okno_domain::{
 use okno_proto::v1::{self};
 use okno_runtime::{
     Read,
-    channels::{Ask, LeaderAnswer},
+    channels::{LeaderRequest, LeaderResponse},
 };
 use std::sync::Arc;
 use uuid::Uuid;
@@ -53,7 +53,7 @@ impl Backend {
     }
 
     /// Pauses, resumes or drains a channel, and returns its statistics after the change.
-    async fn steer(
+    async fn set_mode(
         &self,
         context: &CallContext,
         request: WriteRequest,
@@ -64,11 +64,11 @@ impl Backend {
         let (reply, meta) = self.channel_command(context, request, channel, command).await?;
         let (Reply::Steered { .. }, Some(index)) = (reply, meta.as_ref().map(|meta| meta.applied_index))
         else {
-            return Err(wrong_reply());
+            return Err(unexpected_reply());
         };
-        self.wait_for_own(index).await?;
+        self.wait_for_commit(index).await?;
         let head = self.channel_head(channel)?.ok_or_else(|| unknown(channel))?;
-        Ok((convert::figures(&head, context.language), meta))
+        Ok((convert::stats(&head, context.language), meta))
     }
 
     async fn move_dead(
@@ -80,7 +80,7 @@ impl Backend {
     ) -> Result<(u32, u32, Option<v1::WriteMeta>), Failure> {
         match self.channel_command(context, request, channel, command).await? {
             (Reply::Moved { count, left }, meta) => Ok((count, left, meta)),
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 
@@ -93,13 +93,13 @@ impl Backend {
         read: Option<&v1::ReadOptions>,
     ) -> Result<Read<Channel>, Failure> {
         convert::channel_ref(code)?;
-        self.read_point(context, read).await?;
-        let found = self.long_read(|| self.query.snapshot()?.entity::<Channel>(code))?;
+        self.read_barrier(context, read).await?;
+        let found = self.blocking_read(|| self.query.snapshot()?.entity::<Channel>(code))?;
         found.ok_or_else(|| unknown(code))
     }
 
     /// Checks that the caller may read this category of messages. A refusal is recorded as a denial.
-    fn expect_letters(&self, context: &CallContext, letters: Letters) -> Result<(), Failure> {
+    fn expect_message_access(&self, context: &CallContext, letters: MessageCategory) -> Result<(), Failure> {
         let caller = context.caller();
         letters
             .check(caller.kind, &caller.id, &self.query.world().directory)
@@ -109,19 +109,19 @@ impl Backend {
     }
 
     /// Returns the body reference of an inbound message. Refuses if a case has already taken the message.
-    fn letter_body(&self, channel: &str, number: u64) -> Result<BodyRef, Failure> {
-        let letter = self.query.snapshot().and_then(|view| view.channel_letter(channel, number));
-        let letter = letter.map_err(|error| self.unreadable(error))?;
+    fn inbound_body(&self, channel: &str, number: u64) -> Result<BodyRef, Failure> {
+        let letter = self.query.snapshot().and_then(|view| view.channel_inbound(channel, number));
+        let letter = letter.map_err(|error| self.storage_failure(error))?;
         let letter = letter
             .ok_or_else(|| Failure::Refused(refuse(LETTER_UNKNOWN).with("letter", number.to_string())))?;
         match &letter.state {
-            LetterState::Taken { case, .. } => Err(Failure::Refused(
+            InboundState::Taken { case, .. } => Err(Failure::Refused(
                 refuse(LETTER_STATE)
                     .with("state", letter.state.name())
                     .with("expected", "parked, routing or dropped")
                     .with("case", case.clone()),
             )),
-            LetterState::Routing { .. } | LetterState::Parked { .. } | LetterState::Dropped { .. } => {
+            InboundState::Routing { .. } | InboundState::Parked { .. } | InboundState::Dropped { .. } => {
                 Ok(letter.body.clone())
             }
         }
@@ -129,8 +129,8 @@ impl Backend {
 
     /// Checks a dry run against this node's catalogue, as of the read point. The leader checks a real installation.
     fn expect_processes(&self, module: &files::Module) -> Result<(), Failure> {
-        let present = self.query.world().catalogue.clone();
-        let problems = check::processes(&module.processes, &present);
+        let current = self.query.world().catalogue.clone();
+        let problems = check::processes(&module.processes, &current);
         if problems.is_empty() { Ok(()) } else { Err(Failure::Refused(check::refusal(&problems))) }
     }
 
@@ -147,7 +147,7 @@ impl Backend {
             (AnyReply::Catalogue(catalogue::Reply::Loaded { changed, unchanged, .. }), meta) => {
                 Ok((changed, unchanged, meta))
             }
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 
@@ -162,10 +162,10 @@ impl Backend {
     ) -> Result<v1::InstallModuleResponse, Failure> {
         let mut done = v1::InstallModuleResponse::default();
         if dry_run || file.kinds.is_some() {
-            self.read_point(context, None).await?;
+            self.read_barrier(context, None).await?;
         }
         if let Some(kinds) = &file.kinds {
-            self.needs_level(context, level::STATE).await?;
+            self.require_level(context, level::STATE).await?;
             let problems = kinds.problems(&self.query.world().catalogue);
             if !problems.is_empty() {
                 return Err(Failure::Refused(check::refusal(&problems)));
@@ -175,8 +175,8 @@ impl Backend {
                 (done.channel, done.version) = (head.code, head.root.version);
             }
         }
-        let last = following(&request, 3);
-        let feeds: Vec<_> = (4..).map(|n| following(&request, n)).zip(file.feeds).collect();
+        let last = derived_request(&request, 3);
+        let feeds: Vec<_> = (4..).map(|n| derived_request(&request, n)).zip(file.feeds).collect();
         match file.channel {
             Some(module) if dry_run => {
                 self.expect_processes(&module)?;
@@ -211,7 +211,7 @@ impl Backend {
         // all three. The first commit claims the codes of the module's outbound requests, so the catalogue
         // refuses either here, before anything has changed, or not at all, whatever changes in between. If
         // the channel refuses its settings, the claim remains. It belongs to the module and is harmless.
-        let (claim, load) = (following(&request, 2), following(&request, 1));
+        let (claim, load) = (derived_request(&request, 2), derived_request(&request, 1));
         if !module.processes.is_empty() {
             let claimed = catalogue::Command::ClaimProcesses(module.processes.clone());
             self.processes_command(context, claim, claimed).await?;
@@ -219,7 +219,7 @@ impl Backend {
         let channel = module.code;
         let command = Command::Configure { settings: Box::new(module.settings) };
         let (reply, mut meta) = self.channel_command(context, request, &channel, command).await?;
-        let Reply::Configured { version } = reply else { return Err(wrong_reply()) };
+        let Reply::Configured { version } = reply else { return Err(unexpected_reply()) };
         let (mut changed, mut unchanged) = (0, 0);
         if !module.processes.is_empty() {
             let loaded = catalogue::Command::LoadProcesses(module.processes);
@@ -237,9 +237,9 @@ impl Backend {
 }
 
 /// Derives the request for the `n`-th additional commit of an installation.
-fn following(request: &WriteRequest, n: u32) -> WriteRequest {
+fn derived_request(request: &WriteRequest, n: u32) -> WriteRequest {
     WriteRequest {
-        request_id: following_id(request.request_id, n),
+        request_id: derived_id(request.request_id, n),
         principal: request.principal.clone(),
         attempt: request.attempt,
         workstation: request.workstation.clone(),
@@ -250,7 +250,7 @@ fn following(request: &WriteRequest, n: u32) -> WriteRequest {
 
 /// Derives the request id of an additional commit. It keeps the timestamp of `first`, because request
 /// deduplication checks the age of an id.
-fn following_id(first: Uuid, n: u32) -> Uuid {
+fn derived_id(first: Uuid, n: u32) -> Uuid {
     let derived = okno_domain::ids::derived(first, n);
     let mut bytes = *derived.as_bytes();
     bytes[..6].copy_from_slice(&first.as_bytes()[..6]);
@@ -296,9 +296,9 @@ async fn list_channels(
     context: CallContext,
     message: v1::ListChannelsRequest,
 ) -> Result<v1::ListChannelsResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
-    let heads = backend.long_read(|| {
+    let heads = backend.blocking_read(|| {
         let view = backend.query.snapshot()?;
         let mut heads = Vec::new();
         for code in view.channels(None, CHANNELS_MAX)? {
@@ -306,7 +306,7 @@ async fn list_channels(
         }
         Ok(heads)
     })?;
-    let channels = heads.iter().map(|head| convert::figures(head, context.language));
+    let channels = heads.iter().map(|head| convert::stats(head, context.language));
     Ok(v1::ListChannelsResponse { channels: channels.collect(), meta })
 }
 
@@ -316,7 +316,7 @@ async fn show_channel(
     message: v1::ShowChannelRequest,
 ) -> Result<v1::ShowChannelResponse, Failure> {
     convert::channel_ref(&message.channel)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
     let head = backend.channel_head(&message.channel)?.ok_or_else(|| unknown(&message.channel))?;
     let local = message.read.is_some_and(|read| read.consistency() == v1::Consistency::Local);
@@ -324,13 +324,13 @@ async fn show_channel(
     let attached = if local {
         Vec::new()
     } else {
-        match backend.ask_leader(Ask::Attached { channel: message.channel.clone() }).await? {
-            LeaderAnswer::Attached(attached) => attached,
-            _ => return Err(wrong_reply()),
+        match backend.query_leader(LeaderRequest::Attached { channel: message.channel.clone() }).await? {
+            LeaderResponse::Attached(attached) => attached,
+            _ => return Err(unexpected_reply()),
         }
     };
     Ok(v1::ShowChannelResponse {
-        figures: Some(convert::figures(&head, context.language)),
+        figures: Some(convert::stats(&head, context.language)),
         settings: files::write(&head.code, &head.settings),
         connectors: attached.into_iter().map(|(node, session)| convert::attached(node, session)).collect(),
         meta,
@@ -343,9 +343,9 @@ async fn pause_channel(
     request: WriteRequest,
     message: v1::PauseChannelRequest,
 ) -> Result<v1::PauseChannelResponse, Failure> {
-    let how = (Mode::Paused, message.reason);
-    let (figures, meta) = backend.steer(&context, request, &message.channel, how).await?;
-    Ok(v1::PauseChannelResponse { figures: Some(figures), meta })
+    let change = (Mode::Paused, message.reason);
+    let (stats, meta) = backend.set_mode(&context, request, &message.channel, change).await?;
+    Ok(v1::PauseChannelResponse { figures: Some(stats), meta })
 }
 
 async fn resume_channel(
@@ -354,9 +354,9 @@ async fn resume_channel(
     request: WriteRequest,
     message: v1::ResumeChannelRequest,
 ) -> Result<v1::ResumeChannelResponse, Failure> {
-    let how = (Mode::Open, String::new());
-    let (figures, meta) = backend.steer(&context, request, &message.channel, how).await?;
-    Ok(v1::ResumeChannelResponse { figures: Some(figures), meta })
+    let change = (Mode::Open, String::new());
+    let (stats, meta) = backend.set_mode(&context, request, &message.channel, change).await?;
+    Ok(v1::ResumeChannelResponse { figures: Some(stats), meta })
 }
 
 async fn drain_channel(
@@ -365,10 +365,10 @@ async fn drain_channel(
     request: WriteRequest,
     message: v1::DrainChannelRequest,
 ) -> Result<v1::DrainChannelResponse, Failure> {
-    let how = (Mode::Draining, message.reason);
-    let (figures, meta) = backend.steer(&context, request, &message.channel, how).await?;
-    let left = figures.live.saturating_add(figures.dead);
-    Ok(v1::DrainChannelResponse { figures: Some(figures), left, meta })
+    let change = (Mode::Draining, message.reason);
+    let (stats, meta) = backend.set_mode(&context, request, &message.channel, change).await?;
+    let left = stats.live.saturating_add(stats.dead);
+    Ok(v1::DrainChannelResponse { figures: Some(stats), left, meta })
 }
 
 async fn list_dead_letters(
@@ -380,10 +380,10 @@ async fn list_dead_letters(
     let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
     let read = backend.whole_channel(&context, &message.channel, message.read.as_ref()).await?;
     // Access is checked after the read barrier, so that a role granted a moment ago counts.
-    backend.expect_letters(&context, Letters::Dead)?;
+    backend.expect_message_access(&context, MessageCategory::Dead)?;
     backend.record_read(&context, &message.channel)?;
     let dead = read.value.dead().filter_map(|letter| match letter.state {
-        MessageState::Dead { at_ms } => Some((place(at_ms, letter.sequence), at_ms, letter)),
+        MessageState::Dead { at_ms } => Some((sort_key(at_ms, letter.sequence), at_ms, letter)),
         _ => None,
     });
     let (found, next_page_token) = backend.page_by_text(&context, &page, filter, dead, |row| &row.0);
@@ -439,10 +439,10 @@ async fn list_parked_letters(
     let filter = message.channel.as_bytes();
     let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
     let read = backend.whole_channel(&context, &message.channel, message.read.as_ref()).await?;
-    backend.expect_letters(&context, Letters::Parked)?;
+    backend.expect_message_access(&context, MessageCategory::Parked)?;
     backend.record_read(&context, &message.channel)?;
-    let parked = read.value.letters().filter_map(|letter| match &letter.state {
-        LetterState::Parked { reason, .. } => Some((place(0, letter.number), reason, letter)),
+    let parked = read.value.inbound().filter_map(|letter| match &letter.state {
+        InboundState::Parked { reason, .. } => Some((sort_key(0, letter.number), reason, letter)),
         _ => None,
     });
     let (found, next_page_token) = backend.page_by_text(&context, &page, filter, parked, |row| &row.0);
@@ -479,13 +479,15 @@ async fn get_channel_body(
     let channel = message.channel.as_str();
     convert::channel_ref(channel)?;
     let (letters, subject) = match &message.whose {
-        Some(Whose::Letter(number)) => (Letters::Parked, format!("{channel}/letter/{number}")),
-        Some(Whose::Attempt(of)) => (Letters::Dead, format!("{channel}/message/{}", cut(&of.message_id))),
+        Some(Whose::Letter(number)) => (MessageCategory::Parked, format!("{channel}/letter/{number}")),
+        Some(Whose::Attempt(of)) => {
+            (MessageCategory::Dead, format!("{channel}/message/{}", truncate_id(&of.message_id)))
+        }
         None => return Err(expected()),
     };
     // A role granted a moment ago may not have been applied on this node yet.
-    backend.read_point(&context, message.read.as_ref()).await?;
-    backend.expect_letters(&context, letters)?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    backend.expect_message_access(&context, letters)?;
     backend.channel_head(channel)?.ok_or_else(|| unknown(channel))?;
     // The read is recorded first, because the response reveals something about a person even if there is no
     // body.
@@ -493,10 +495,10 @@ async fn get_channel_body(
     let meta = backend.read_meta();
     let wanted = match message.whose {
         Some(Whose::Attempt(of)) => {
-            let found = backend.long_read(|| backend.query.snapshot()?.entity::<Channel>(channel))?;
+            let found = backend.blocking_read(|| backend.query.snapshot()?.entity::<Channel>(channel))?;
             let found = found.ok_or_else(|| unknown(channel))?.value;
             let of_message =
-                || Failure::Refused(refuse(MESSAGE_UNKNOWN).with("message", cut(&of.message_id)));
+                || Failure::Refused(refuse(MESSAGE_UNKNOWN).with("message", truncate_id(&of.message_id)));
             let received = &found.message(&of.message_id).ok_or_else(of_message)?.received;
             let body = received.iter().find(|body| body.number == of.body);
             body.cloned().ok_or_else(|| {
@@ -507,11 +509,11 @@ async fn get_channel_body(
                 )
             })?
         }
-        Some(Whose::Letter(number)) => backend.letter_body(channel, number)?,
+        Some(Whose::Letter(number)) => backend.inbound_body(channel, number)?,
         None => return Err(expected()),
     };
     // A body that does not match its hash is corrupt, and reading it quarantines the node.
-    let body = backend.body_bytes(&wanted)?.ok_or_else(body_forgotten)?;
+    let body = backend.body_bytes(&wanted)?.ok_or_else(body_expired)?;
     Ok(v1::GetChannelBodyResponse { body, sha256: Bytes::copy_from_slice(&wanted.sha256), meta })
 }
 
@@ -540,12 +542,12 @@ async fn drop_letter(
 }
 
 /// Truncates a caller-supplied id for the log. Valid ids have at most 128 characters.
-fn cut(id: &str) -> String {
+fn truncate_id(id: &str) -> String {
     id.chars().take(128).collect()
 }
 
 /// Formats a list position as text that sorts in list order.
-fn place(at_ms: i64, number: u64) -> String {
+fn sort_key(at_ms: i64, number: u64) -> String {
     format!("{at_ms:020}.{number:020}")
 }
 
@@ -556,9 +558,9 @@ mod tests {
     #[test]
     fn ids_that_follow_from_the_first_are_their_own_and_of_its_moment() {
         let first = Uuid::now_v7();
-        let [second, third] = [1, 2].map(|n| following_id(first, n));
+        let [second, third] = [1, 2].map(|n| derived_id(first, n));
         assert!(first != second && first != third && second != third);
-        assert_eq!(second, following_id(first, 1));
+        assert_eq!(second, derived_id(first, 1));
         for id in [second, third] {
             assert_eq!(id.get_version_num(), 7);
             assert_eq!(first.as_bytes()[..6], id.as_bytes()[..6]);

@@ -14,26 +14,28 @@ use std::collections::VecDeque;
 use uuid::Uuid;
 
 /// The number of transfers that are remembered. People request them one at a time and retry within minutes.
-const KEPT: usize = 64;
+const HISTORY_MAX: usize = 64;
 
-struct Done {
+struct CompletedTransfer {
     principal: Principal,
     request_id: Uuid,
     hash: [u8; 32],
     leader: u64,
 }
 
-/// The recent transfers that this node performed. It holds at most [`KEPT`], oldest first, and each request
+/// The recent transfers that this node performed. It holds at most [`HISTORY_MAX`], oldest first, and each request
 /// at most once.
 #[derive(Default)]
-pub struct Transfers(Mutex<VecDeque<Done>>);
+pub struct LeaderTransfers(Mutex<VecDeque<CompletedTransfer>>);
 
-impl Transfers {
+impl LeaderTransfers {
     /// Returns the node that became leader if this node has already performed the request. Refuses a request
     /// id that is reused with different content.
-    pub fn known(&self, request: &WriteRequest) -> Result<Option<u64>, Failure> {
+    pub fn lookup(&self, request: &WriteRequest) -> Result<Option<u64>, Failure> {
         let done = self.0.lock();
-        let same = |one: &&Done| one.request_id == request.request_id && one.principal == request.principal;
+        let same = |one: &&CompletedTransfer| {
+            one.request_id == request.request_id && one.principal == request.principal
+        };
         match done.iter().find(same) {
             None => Ok(None),
             Some(one) if one.hash == request.hash => Ok(Some(one.leader)),
@@ -41,11 +43,11 @@ impl Transfers {
         }
     }
 
-    pub fn carried_out(&self, request: WriteRequest, leader: u64) {
+    pub fn record(&self, request: WriteRequest, leader: u64) {
         let WriteRequest { principal, request_id, hash, .. } = request;
         let mut done = self.0.lock();
-        done.push_back(Done { principal, request_id, hash, leader });
-        if done.len() > KEPT {
+        done.push_back(CompletedTransfer { principal, request_id, hash, leader });
+        if done.len() > HISTORY_MAX {
             done.pop_front();
         }
     }
@@ -57,21 +59,21 @@ mod tests {
 
     fn request(n: u128, hash: u8) -> WriteRequest {
         let principal = Principal { kind: "admin".into(), id: "anna".into() };
-        WriteRequest::made_up(principal, Uuid::from_u128(n), [hash; 32])
+        WriteRequest::for_test(principal, Uuid::from_u128(n), [hash; 32])
     }
 
     #[test]
     fn a_request_is_carried_out_once_and_an_id_is_not_used_for_another() {
-        let transfers = Transfers::default();
-        assert!(matches!(transfers.known(&request(1, 1)), Ok(None)));
-        transfers.carried_out(request(1, 1), 2);
-        assert!(matches!(transfers.known(&request(1, 1)), Ok(Some(2))));
-        let Err(Failure::Refused(refusal)) = transfers.known(&request(1, 9)) else { panic!("another body") };
+        let transfers = LeaderTransfers::default();
+        assert!(matches!(transfers.lookup(&request(1, 1)), Ok(None)));
+        transfers.record(request(1, 1), 2);
+        assert!(matches!(transfers.lookup(&request(1, 1)), Ok(Some(2))));
+        let Err(Failure::Refused(refusal)) = transfers.lookup(&request(1, 9)) else { panic!("another body") };
         assert_eq!(refusal.reason, "REQUEST_ID_REUSED");
-        for n in 0..KEPT as u128 {
-            transfers.carried_out(request(10 + n, 1), 3);
+        for n in 0..HISTORY_MAX as u128 {
+            transfers.record(request(10 + n, 1), 3);
         }
-        assert!(matches!(transfers.known(&request(1, 1)), Ok(None)), "the oldest is forgotten");
-        assert_eq!(transfers.0.lock().len(), KEPT);
+        assert!(matches!(transfers.lookup(&request(1, 1)), Ok(None)), "the oldest is forgotten");
+        assert_eq!(transfers.0.lock().len(), HISTORY_MAX);
     }
 }

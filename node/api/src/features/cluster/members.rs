@@ -8,7 +8,7 @@
 use crate::{failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use bytes::Bytes;
 use okno_cluster::{
-    ChangeError, Changed, ClusterHandle, ForwardError, NodeId, QuorumPlan,
+    ChangeError, ClusterHandle, ForwardError, MembersChanged, NodeId, QuorumPlan,
     api::{Proposer, Role},
 };
 use okno_domain::{
@@ -27,13 +27,13 @@ use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The suggested retry delay when a change cannot be accepted now.
-const PAUSE: Duration = Duration::from_millis(500);
+const RETRY_DELAY: Duration = Duration::from_millis(500);
 /// The time limit for probing a member's new address. It is short because the result is only advisory.
-const LOOK_WITHIN: Duration = Duration::from_secs(1);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A membership change that a follower forwards to the leader.
 #[derive(Debug, Serialize, Deserialize)]
-struct Ask {
+struct ChangeRequest {
     by: Principal,
     step: Step,
     dry_run: bool,
@@ -49,7 +49,7 @@ enum Step {
 
 /// The leader's response to a forwarded membership change.
 #[derive(Debug, Serialize, Deserialize)]
-enum ChangeAnswer {
+enum ChangeResponse {
     /// The change succeeded. The bytes are an encoded `okno.v1.MemberChange`.
     Changed(Vec<u8>),
     Refused(Refusal),
@@ -86,58 +86,62 @@ pub async fn change(
             if matches!(change, MemberChange::Move { .. }) && level < needs {
                 return Err(failure(ChangeError::LevelLow { level, needs }));
             }
-            let ask = Ask { by, step: step(change), dry_run };
-            let payload = encode(&ask)?;
+            let request = ChangeRequest { by, step: step(change), dry_run };
+            let payload = encode(&request)?;
             match backend.cluster.forward(leader, payload, context.deadline).await {
-                Ok(told) => read(&told),
-                Err(ForwardError::NotSent) => {
-                    Err(Failure::not_applied("NO_LEADER", PAUSE, format!("node {leader} cannot be reached")))
-                }
+                Ok(response) => decode_response(&response),
+                Err(ForwardError::NotSent) => Err(Failure::not_applied(
+                    "NO_LEADER",
+                    RETRY_DELAY,
+                    format!("node {leader} cannot be reached"),
+                )),
                 Err(ForwardError::Unknown) => Err(Failure::Unknown { reason: "OUTCOME_UNKNOWN".into() }),
             }
         }
-        _ => carry_out(&backend.cluster, &by, change, dry_run).await,
+        _ => execute(&backend.cluster, &by, change, dry_run).await,
     }
 }
 
 /// Performs a change that the node `from` has forwarded, and returns the encoded response. `payload` excludes
 /// the leading format byte.
-pub async fn carry_out_for(cluster: &ClusterHandle, from: NodeId, payload: &[u8]) -> Bytes {
-    let outcome = match codec::decode_wire::<Ask>(payload) {
-        Ok(Ask { by, .. }) if by.kind != Kind::Admin.name() => Err(Failure::Refused(denied())),
-        Ok(Ask { by, step, dry_run }) => carry_out(cluster, &by, of_step(step), dry_run).await,
+pub async fn execute_forwarded(cluster: &ClusterHandle, from: NodeId, payload: &[u8]) -> Bytes {
+    let outcome = match codec::decode_wire::<ChangeRequest>(payload) {
+        Ok(ChangeRequest { by, .. }) if by.kind != Kind::Admin.name() => Err(Failure::Refused(denied())),
+        Ok(ChangeRequest { by, step, dry_run }) => execute(cluster, &by, from_step(step), dry_run).await,
         Err(error) => {
             tracing::warn!(from, %error, "a change of members that a node was asked for cannot be read");
-            Err(Failure::not_applied("NODE_CLOSED", PAUSE, "the leader cannot read the change"))
+            Err(Failure::not_applied("NODE_CLOSED", RETRY_DELAY, "the leader cannot read the change"))
         }
     };
     // Encoding cannot fail, because a response is far below the size limit. An empty response would be read
     // as an unknown outcome.
-    codec::encode_wire(&tell(outcome)).unwrap_or_default()
+    codec::encode_wire(&to_response(outcome)).unwrap_or_default()
 }
 
-fn encode(ask: &Ask) -> Result<Bytes, Failure> {
-    let body = codec::encode_wire(ask);
+fn encode(request: &ChangeRequest) -> Result<Bytes, Failure> {
+    let body = codec::encode_wire(request);
     let body = body.ok_or_else(|| Failure::field("address", "слишком длинный", "it is too long"))?;
     Ok([&[WIRE_FORM_MEMBERS], body.as_ref()].concat().into())
 }
 
-fn tell(outcome: Result<v1::MemberChange, Failure>) -> ChangeAnswer {
+fn to_response(outcome: Result<v1::MemberChange, Failure>) -> ChangeResponse {
     match outcome {
-        Ok(changed) => ChangeAnswer::Changed(changed.encode_to_vec()),
-        Err(Failure::Refused(refusal)) => ChangeAnswer::Refused(refusal),
-        Err(Failure::NotApplied { reason, detail, .. }) => ChangeAnswer::NotApplied { reason, detail },
-        Err(other) => ChangeAnswer::Unknown { reason: other.reason().to_owned() },
+        Ok(changed) => ChangeResponse::Changed(changed.encode_to_vec()),
+        Err(Failure::Refused(refusal)) => ChangeResponse::Refused(refusal),
+        Err(Failure::NotApplied { reason, detail, .. }) => ChangeResponse::NotApplied { reason, detail },
+        Err(other) => ChangeResponse::Unknown { reason: other.reason().to_owned() },
     }
 }
 
-fn read(told: &[u8]) -> Result<v1::MemberChange, Failure> {
+fn decode_response(response: &[u8]) -> Result<v1::MemberChange, Failure> {
     let unknown = || Failure::Unknown { reason: "OUTCOME_UNKNOWN".into() };
-    match codec::decode_wire::<ChangeAnswer>(told).map_err(|_| unknown())? {
-        ChangeAnswer::Changed(changed) => v1::MemberChange::decode(&*changed).map_err(|_| unknown()),
-        ChangeAnswer::Refused(refusal) => Err(Failure::Refused(refusal)),
-        ChangeAnswer::NotApplied { reason, detail } => Err(Failure::not_applied(&reason, PAUSE, detail)),
-        ChangeAnswer::Unknown { reason } => Err(Failure::Unknown { reason }),
+    match codec::decode_wire::<ChangeResponse>(response).map_err(|_| unknown())? {
+        ChangeResponse::Changed(changed) => v1::MemberChange::decode(&*changed).map_err(|_| unknown()),
+        ChangeResponse::Refused(refusal) => Err(Failure::Refused(refusal)),
+        ChangeResponse::NotApplied { reason, detail } => {
+            Err(Failure::not_applied(&reason, RETRY_DELAY, detail))
+        }
+        ChangeResponse::Unknown { reason } => Err(Failure::Unknown { reason }),
     }
 }
 
@@ -154,7 +158,7 @@ fn step(change: MemberChange) -> Step {
     }
 }
 
-fn of_step(step: Step) -> MemberChange {
+fn from_step(step: Step) -> MemberChange {
     match step {
         Step::Add { node_id, address } => {
             MemberChange::AddLearner { node_id, peer_address: address, incarnation: None }
@@ -175,7 +179,7 @@ fn denied() -> Refusal {
     }
 }
 
-async fn carry_out(
+async fn execute(
     cluster: &ClusterHandle,
     by: &Principal,
     change: MemberChange,
@@ -183,23 +187,24 @@ async fn carry_out(
 ) -> Result<v1::MemberChange, Failure> {
     let served_by = cluster.status().node_id;
     // Only the leader's view is current enough to report that the change has already been made.
-    if cluster.role().leading_term().is_some() && so_already(cluster, &change) {
+    if cluster.role().leading_term().is_some() && is_applied(cluster, &change) {
         return Ok(v1::MemberChange {
-            before: Some(present(cluster)),
-            after: Some(present(cluster)),
+            before: Some(current_quorum(cluster)),
+            after: Some(current_quorum(cluster)),
             index: 0,
             already: true,
             served_by,
             absent: String::new(),
         });
     }
-    let Changed { index, plan } = cluster.change_members(change.clone(), dry_run).await.map_err(failure)?;
+    let MembersChanged { index, plan } =
+        cluster.change_members(change.clone(), dry_run).await.map_err(failure)?;
     if index.is_some() {
         tracing::info!(?change, by = by.id, "the members were changed by an administrator");
     }
     // The change has been made, so the probe must be short enough for the response to arrive before the
     // caller's deadline.
-    let absent = absent(cluster, &change).await;
+    let absent = unreachable_members(cluster, &change).await;
     Ok(v1::MemberChange {
         before: Some(quorum(&plan.before)),
         after: Some(quorum(&plan.after)),
@@ -212,23 +217,23 @@ async fn carry_out(
 
 /// Probes the addresses that a change adds or moves, and describes those that are unreachable. Returns an
 /// empty string if all respond.
-async fn absent(cluster: &ClusterHandle, change: &MemberChange) -> String {
+async fn unreachable_members(cluster: &ClusterHandle, change: &MemberChange) -> String {
     let named: Vec<(u64, &String)> = match change {
         MemberChange::AddLearner { node_id, peer_address, .. } => vec![(*node_id, peer_address)],
         MemberChange::Move { addresses, .. } => addresses.iter().map(|(id, at)| (*id, at)).collect(),
         MemberChange::Promote { .. } | MemberChange::Remove { .. } => Vec::new(),
     };
-    let looks = named.into_iter().map(async |(node, address)| {
-        let look = tokio::time::timeout(LOOK_WITHIN, cluster.absent_from(node, address)).await;
+    let probes = named.into_iter().map(async |(node, address)| {
+        let probe = tokio::time::timeout(PROBE_TIMEOUT, cluster.probe_address(node, address)).await;
         let why =
-            look.unwrap_or_else(|_| Some("nobody is there, or a firewall lets nothing through".into()))?;
+            probe.unwrap_or_else(|_| Some("nobody is there, or a firewall lets nothing through".into()))?;
         Some(format!("node {node} does not answer at {address}: {why}"))
     });
-    futures::future::join_all(looks).await.into_iter().flatten().collect::<Vec<_>>().join("; ")
+    futures::future::join_all(probes).await.into_iter().flatten().collect::<Vec<_>>().join("; ")
 }
 
 /// Returns true if the change is already reflected in this node's applied state.
-fn so_already(cluster: &ClusterHandle, change: &MemberChange) -> bool {
+fn is_applied(cluster: &ClusterHandle, change: &MemberChange) -> bool {
     let table = cluster.members();
     match change {
         MemberChange::AddLearner { node_id, peer_address, .. } => {
@@ -242,7 +247,7 @@ fn so_already(cluster: &ClusterHandle, change: &MemberChange) -> bool {
     }
 }
 
-fn present(cluster: &ClusterHandle) -> v1::Quorum {
+fn current_quorum(cluster: &ClusterHandle) -> v1::Quorum {
     let table = cluster.members();
     let voters: Vec<u64> = table.voters().collect();
     v1::Quorum { votes: number(voters.len() / 2 + 1), voters, learners: table.learners().collect(), able: 0 }
@@ -253,7 +258,7 @@ fn quorum(plan: &QuorumPlan) -> v1::Quorum {
         voters: plan.voters.clone(),
         learners: plan.learners.clone(),
         votes: number(plan.quorum),
-        able: number(plan.able),
+        able: number(plan.healthy),
     }
 }
 
@@ -267,18 +272,20 @@ fn failure(error: ChangeError) -> Failure {
         Failure::refused(RefusalClass::FailedPrecondition, reason, &format!("{ru}: {text}"), &text)
     };
     match &error {
-        ChangeError::NotLeader { .. } | ChangeError::Leads => Failure::not_applied("NOT_LEADER", PAUSE, text),
-        ChangeError::NotReady | ChangeError::Transferring | ChangeError::NotApplied => {
-            Failure::not_applied("MEMBER_CHANGE_LATER", PAUSE, text)
+        ChangeError::NotLeader { .. } | ChangeError::Leads => {
+            Failure::not_applied("NOT_LEADER", RETRY_DELAY, text)
         }
-        ChangeError::InFlight => Failure::not_applied("MEMBER_CHANGE_IN_FLIGHT", PAUSE, text),
-        ChangeError::Closed => Failure::not_applied("NODE_CLOSED", PAUSE, text),
+        ChangeError::NotReady | ChangeError::Transferring | ChangeError::NotApplied => {
+            Failure::not_applied("MEMBER_CHANGE_LATER", RETRY_DELAY, text)
+        }
+        ChangeError::InFlight => Failure::not_applied("MEMBER_CHANGE_IN_FLIGHT", RETRY_DELAY, text),
+        ChangeError::Closed => Failure::not_applied("NODE_CLOSED", RETRY_DELAY, text),
         ChangeError::OutcomeUnknown => Failure::Unknown { reason: "OUTCOME_UNKNOWN".into() },
         ChangeError::QuorumWouldBeLost(_) => {
             refused("QUORUM_WOULD_BE_LOST", "Без этого узла кластер потеряет кворум")
         }
         ChangeError::LearnerBehind { .. } => refused("LEARNER_BEHIND", "Узел ещё не догнал кластер"),
-        ChangeError::LevelLow { level, needs } => Failure::Refused(level::low(*level, *needs)),
+        ChangeError::LevelLow { level, needs } => Failure::Refused(level::too_low(*level, *needs)),
         ChangeError::LevelUnsupported { node, level, needs } => {
             let who = match level {
                 Some(level) => format!("node {node}: level {level}"),
@@ -323,12 +330,12 @@ mod tests {
             Err(failure(ChangeError::OutcomeUnknown)),
         ];
         for outcome in outcomes {
-            let told = codec::encode_wire(&tell(outcome.clone())).expect("small");
-            assert_eq!(read(&told), outcome);
+            let response = codec::encode_wire(&to_response(outcome.clone())).expect("small");
+            assert_eq!(decode_response(&response), outcome);
         }
         let unknown = Err(Failure::Unknown { reason: "OUTCOME_UNKNOWN".into() });
-        assert_eq!(read(b""), unknown);
-        assert_eq!(read(&[9, 9]), unknown);
+        assert_eq!(decode_response(b""), unknown);
+        assert_eq!(decode_response(&[9, 9]), unknown);
     }
 
     #[test]
@@ -340,11 +347,12 @@ mod tests {
             MemberChange::Move { addresses: [(3, "new3:7401".into())].into(), term: 0 },
         ] {
             let by = Principal { kind: "admin".into(), id: "root".into() };
-            let payload = encode(&Ask { by, step: step(change.clone()), dry_run: true }).expect("small");
+            let payload =
+                encode(&ChangeRequest { by, step: step(change.clone()), dry_run: true }).expect("small");
             let rest = payload.strip_prefix(&[WIRE_FORM_MEMBERS]).expect("its form");
-            let ask = codec::decode_wire::<Ask>(rest).expect("as it was encoded");
-            assert!(ask.dry_run && ask.by.id == "root");
-            assert_eq!(of_step(ask.step), change);
+            let request = codec::decode_wire::<ChangeRequest>(rest).expect("as it was encoded");
+            assert!(request.dry_run && request.by.id == "root");
+            assert_eq!(from_step(request.step), change);
         }
     }
 }

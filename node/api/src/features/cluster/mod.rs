@@ -4,11 +4,11 @@ pub(crate) mod leader_transfers;
 pub mod members;
 pub mod notices;
 
-use self::leader_transfers::Transfers;
+use self::leader_transfers::LeaderTransfers;
 use crate::{
     backend::WriteRequest,
     failure::{Failure, Language},
-    features::cases::{history::tell_own, watch::stopping},
+    features::cases::{history::describe_system, watch::stopping},
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
@@ -21,7 +21,7 @@ use okno_cluster::{
 };
 use okno_domain::entity::RefusalClass;
 use okno_proto::v1::{self, watch_notices_response::Update};
-use okno_runtime::{query::OwnHistoryEntry, shard::check_request_id, sys::level_unsupported};
+use okno_runtime::{query::SystemHistoryEntry, shard::check_request_id, sys::level_unsupported};
 use okno_storage::{
     commit::{EntityKey, SystemOp},
     members::MemberChange,
@@ -39,9 +39,9 @@ use tonic::Status;
 const EVENTS_PAGE: (u32, u32) = (50, 200);
 /// The maximum number of notices queued for one client.
 const QUEUE_MAX: usize = 64;
-const ALIVE_EVERY: Duration = Duration::from_secs(10);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(10);
 /// The time after which a client that reads nothing is treated as disconnected.
-const SLOW_MAX: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 fn member(status: &ClusterStatus, member: &MemberStatus) -> v1::Member {
     v1::Member {
@@ -61,7 +61,7 @@ fn status_response(status: &ClusterStatus, started_at: SystemTime) -> v1::GetSta
     let (reason, remedy) = match &status.phase {
         NodePhase::Quarantined { reason, remedy } => (reason.clone(), remedy.clone()),
         NodePhase::Pinning { .. } => {
-            status.phase.waits().map(|(why, remedy)| (why, remedy.to_owned())).unwrap_or_default()
+            status.phase.waiting_for().map(|(why, remedy)| (why, remedy.to_owned())).unwrap_or_default()
         }
         NodePhase::Starting | NodePhase::Serving | NodePhase::Stopping => {
             (status.alarms.join("; "), String::new())
@@ -127,7 +127,7 @@ pub fn routes(routes: &mut Routes) {
         .unary(get_digests)
         .unary(list_system_events)
         .stream(watch_notices);
-    routes.online().with(Arc::<Transfers>::default()).write(transfer_leader);
+    routes.online().with(Arc::<LeaderTransfers>::default()).write(transfer_leader);
 }
 
 async fn get_status(
@@ -149,7 +149,7 @@ async fn list_members(
 }
 
 async fn transfer_leader(
-    (backend, transfers): (Arc<NodeBackend>, Arc<Transfers>),
+    (backend, transfers): (Arc<NodeBackend>, Arc<LeaderTransfers>),
     _: CallContext,
     request: WriteRequest,
     message: v1::TransferLeaderRequest,
@@ -157,14 +157,14 @@ async fn transfer_leader(
     check_request_id(request.request_id).map_err(Failure::Refused)?;
     let to = Some(message.to).filter(|to| *to != 0);
     let leads = matches!(backend.cluster.role().role, Role::Leader { .. });
-    let leader = match transfers.known(&request)? {
+    let leader = match transfers.lookup(&request)? {
         Some(leader) => leader,
         // The target node is already the leader, usually because this is a retry of a transfer that another
         // node performed.
         None if leads && to == Some(backend.node_id) => backend.node_id,
         None => {
             let leader = backend.cluster.transfer_leader(to).await.map_err(transfer_failure)?;
-            transfers.carried_out(request, leader);
+            transfers.record(request, leader);
             tracing::info!(leader, "leadership was handed over by an operator");
             leader
         }
@@ -230,13 +230,13 @@ async fn show_entity(
     message: v1::ShowEntityRequest,
 ) -> Result<v1::ShowEntityResponse, Failure> {
     let (entity, key) = entity_from(message.entity)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     // The method's rule admits only auditors and administrators, who may see every entity.
     context.audit.access_granted();
     backend.record_read(&context, key.as_str())?;
-    let info = backend.query.entity_info(&key).map_err(|error| backend.unreadable(error))?;
+    let info = backend.query.entity_info(&key).map_err(|error| backend.storage_failure(error))?;
     let parts =
-        match backend.cluster.state().view().entity(&key).map_err(|error| backend.unreadable(error))? {
+        match backend.cluster.state().view().entity(&key).map_err(|error| backend.storage_failure(error))? {
             Some(stored) => {
                 stored.parts.iter().map(|(name, _)| String::from_utf8_lossy(name).into_owned()).collect()
             }
@@ -298,9 +298,9 @@ async fn raise_level(
     }
     let (from, known) = (backend.platform.level(), okno_cluster::level::known());
     let to = if message.to == 0 { known } else { message.to };
-    let short = backend.cluster.below_level(to);
-    if !short.is_empty() {
-        let who = short.iter().map(|(node, level)| match level {
+    let unsupported = backend.cluster.below_level(to);
+    if !unsupported.is_empty() {
+        let who = unsupported.iter().map(|(node, level)| match level {
             Some(level) if *level < to => format!("node {node}: level {level}"),
             _ => format!("node {node}: not connected"),
         });
@@ -308,11 +308,13 @@ async fn raise_level(
         return Err(Failure::Refused(refusal));
     }
     // An office server that cannot read the cluster's data formats could not work offline.
-    let outposts = backend.long_read(|| backend.query.snapshot()?.outposts())?;
-    let outdated = outposts.iter().filter_map(|outpost| {
-        let knows =
-            outpost.in_charge().map(|machine| machine.knows).filter(|knows| (1..to).contains(knows))?;
-        Some(format!("office {}: level {knows}", outpost.office()))
+    let offices = backend.blocking_read(|| backend.query.snapshot()?.office_syncs())?;
+    let outdated = offices.iter().filter_map(|sync| {
+        let known_level = sync
+            .in_charge()
+            .map(|server| server.knows)
+            .filter(|known_level| (1..to).contains(known_level))?;
+        Some(format!("office {}: level {known_level}", sync.office()))
     });
     let outdated: Vec<_> = outdated.collect();
     if to > from && !outdated.is_empty() {
@@ -363,17 +365,17 @@ async fn list_system_events(
         None => u64::MAX,
         Some(position) => u64::from_be_bytes(position.try_into().map_err(|_| Failure::page_token_stale())?),
     };
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
     // Reads one more than the page holds, to know whether there is another page.
-    let mut found = backend.long_read(|| backend.query.own_history(before, page.size + 1))?;
+    let mut found = backend.blocking_read(|| backend.query.system_history(before, page.size + 1))?;
     let more = found.len() > page.size;
     found.truncate(page.size);
     let next_page_token = match found.last() {
         Some(last) if more => backend.next_page(&context, b"", &last.index.to_be_bytes()),
         _ => String::new(),
     };
-    let events = found.iter().flat_map(|entry| own_events(entry, context.language)).collect();
+    let events = found.iter().flat_map(|entry| system_events(entry, context.language)).collect();
     Ok(v1::ListSystemEventsResponse { meta, events, next_page_token })
 }
 
@@ -384,42 +386,42 @@ async fn watch_notices(
 ) -> Result<Pin<Box<dyn Stream<Item = Result<v1::WatchNoticesResponse, Status>> + Send>>, Failure> {
     let permit = backend.watches.clone().try_acquire_owned();
     let permit = permit.map_err(|_| Failure::exhausted("WATCHES_FULL", "too many watches on this node"))?;
-    let (down, received) = mpsc::channel(QUEUE_MAX);
+    let (sender, received) = mpsc::channel(QUEUE_MAX);
     tokio::spawn(async move {
         let _permit = permit;
-        if let Some(failure) = tell_notices(&backend, &down).await {
+        if let Some(failure) = send_notices(&backend, &sender).await {
             // The client may already have disconnected.
-            let _ = down.send_timeout(Err(failure.status(context.language)), Duration::from_secs(1)).await;
+            let _ = sender.send_timeout(Err(failure.status(context.language)), Duration::from_secs(1)).await;
         }
     });
     Ok(Box::pin(ReceiverStream::new(received)))
 }
 
-fn own_events(entry: &OwnHistoryEntry, language: Language) -> impl Iterator<Item = v1::JournalEvent> {
+fn system_events(entry: &SystemHistoryEntry, language: Language) -> impl Iterator<Item = v1::JournalEvent> {
     (0_u32..).zip(&entry.events).map(move |(number, event)| {
-        let told = tell_own(event, language);
+        let described = describe_system(event, language);
         v1::JournalEvent {
             index: entry.index,
             number,
             time: timestamp(entry.time_ms),
             actor: actor(&entry.origin.principal, &entry.origin.workstation, ""),
-            kind: told.kind.to_owned(),
-            text: told.text,
-            details: told.details,
+            kind: described.kind.to_owned(),
+            text: described.text,
+            details: described.details,
         }
     })
 }
 
 /// Sends notices and keep-alives until the client disconnects (`None`) or the node stops.
-async fn tell_notices(
+async fn send_notices(
     backend: &NodeBackend,
-    down: &mpsc::Sender<Result<v1::WatchNoticesResponse, Status>>,
+    sender: &mpsc::Sender<Result<v1::WatchNoticesResponse, Status>>,
 ) -> Option<Failure> {
     let response = |update| Ok(v1::WatchNoticesResponse { served_by: backend.node_id, update: Some(update) });
     let (mut pending, mut notices) = backend.notices.subscribe();
     loop {
         for notice in pending.drain(..) {
-            down.send_timeout(response(Update::Notice(notice)), SLOW_MAX).await.ok()?;
+            sender.send_timeout(response(Update::Notice(notice)), STALL_TIMEOUT).await.ok()?;
         }
         tokio::select! {
             notice = notices.recv() => match notice {
@@ -427,10 +429,10 @@ async fn tell_notices(
                 Err(RecvError::Lagged(_)) => (pending, notices) = backend.notices.subscribe(),
                 Err(RecvError::Closed) => return Some(stopping()),
             },
-            () = tokio::time::sleep(ALIVE_EVERY) => {
-                down.send_timeout(response(Update::Alive(SystemTime::now().into())), SLOW_MAX).await.ok()?;
+            () = tokio::time::sleep(KEEPALIVE_INTERVAL) => {
+                sender.send_timeout(response(Update::Alive(SystemTime::now().into())), STALL_TIMEOUT).await.ok()?;
             }
-            () = down.closed() => return None,
+            () = sender.closed() => return None,
             () = backend.stop.cancelled() => return Some(stopping()),
         }
     }

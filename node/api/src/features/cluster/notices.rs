@@ -4,7 +4,7 @@
 
 use okno_cluster::{ClusterHandle, ClusterStatus, MemberAlarm, MemberAlarms, NodePhase, api::Role};
 use okno_infra::{
-    alarms::{Alarms, Severity, Standing, kinds},
+    alarms::{ActiveAlarm, Alarms, Severity, kinds},
     security_log::SecurityLog,
 };
 use okno_proto::v1;
@@ -18,26 +18,26 @@ use tokio::sync::broadcast;
 use tokio_util::sync::CancellationToken;
 
 /// The number of notices by which a subscriber may lag. Beyond that, it is sent the active notices again.
-const BEHIND_MAX: usize = 256;
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const LAG_MAX: usize = 256;
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The kind of the notice that reports the end of an alarm.
 const ALARM_OVER: &str = "ALARM_OVER";
 
-/// Broadcasts this node's notices. Invariant: `standing` holds exactly the conditions that are currently
+/// Broadcasts this node's notices. Invariant: `active` holds exactly the conditions that are currently
 /// active, by key.
 pub struct Notices {
     state: Mutex<State>,
-    told: broadcast::Sender<v1::Notice>,
+    published: broadcast::Sender<v1::Notice>,
 }
 
 #[derive(Default)]
 struct State {
     sequence: u64,
-    standing: BTreeMap<String, v1::Notice>,
+    active: BTreeMap<String, v1::Notice>,
 }
 
 /// The content of a notice: its severity, its kind, and its text in both languages.
-pub struct Words<'a> {
+pub struct NoticeText<'a> {
     pub severity: v1::Severity,
     pub kind: &'a str,
     pub russian: String,
@@ -46,52 +46,52 @@ pub struct Words<'a> {
 
 impl Default for Notices {
     fn default() -> Self {
-        Self { state: Mutex::default(), told: broadcast::channel(BEHIND_MAX).0 }
+        Self { state: Mutex::default(), published: broadcast::channel(LAG_MAX).0 }
     }
 }
 
 impl Notices {
     /// Broadcasts a one-time notice.
-    pub fn tell(&self, words: &Words<'_>) {
-        let notice = self.make(&mut self.state.lock(), words);
+    pub fn publish(&self, content: &NoticeText<'_>) {
+        let notice = self.make(&mut self.state.lock(), content);
         // Sending fails only if there are no subscribers.
-        let _ = self.told.send(notice);
+        let _ = self.published.send(notice);
     }
 
     /// Marks the condition `key` as active and broadcasts its notice, unless it is already active.
-    pub fn raise(&self, key: &str, words: &Words<'_>) {
+    pub fn raise(&self, key: &str, content: &NoticeText<'_>) {
         let mut state = self.state.lock();
-        if !state.standing.contains_key(key) {
-            let notice = self.make(&mut state, words);
-            state.standing.insert(key.to_owned(), notice.clone());
-            let _ = self.told.send(notice);
+        if !state.active.contains_key(key) {
+            let notice = self.make(&mut state, content);
+            state.active.insert(key.to_owned(), notice.clone());
+            let _ = self.published.send(notice);
         }
     }
 
     /// Clears the condition `key` and broadcasts the given notice, if the condition was active.
-    pub fn clear(&self, key: &str, words: &Words<'_>) {
+    pub fn clear(&self, key: &str, content: &NoticeText<'_>) {
         let mut state = self.state.lock();
-        if state.standing.remove(key).is_some() {
-            let notice = self.make(&mut state, words);
-            let _ = self.told.send(notice);
+        if state.active.remove(key).is_some() {
+            let notice = self.make(&mut state, content);
+            let _ = self.published.send(notice);
         }
     }
 
     /// Returns the active notices and a receiver for all later ones.
     pub fn subscribe(&self) -> (Vec<v1::Notice>, broadcast::Receiver<v1::Notice>) {
         let state = self.state.lock();
-        (state.standing.values().cloned().collect(), self.told.subscribe())
+        (state.active.values().cloned().collect(), self.published.subscribe())
     }
 
-    fn make(&self, state: &mut State, words: &Words<'_>) -> v1::Notice {
+    fn make(&self, state: &mut State, content: &NoticeText<'_>) -> v1::Notice {
         state.sequence += 1;
         v1::Notice {
             sequence: state.sequence,
             time: Some(SystemTime::now().into()),
-            severity: words.severity.into(),
-            kind: words.kind.to_owned(),
-            text_ru: words.russian.clone(),
-            text_en: words.english.clone(),
+            severity: content.severity.into(),
+            kind: content.kind.to_owned(),
+            text_ru: content.russian.clone(),
+            text_en: content.english.clone(),
             details: BTreeMap::new(),
         }
     }
@@ -99,35 +99,35 @@ impl Notices {
 
 /// Polls the cluster's status until `stop` is cancelled, and publishes changes as notices. It also raises
 /// node alarms for the cluster layer's alarms and for a security log that cannot be written.
-pub async fn follow(
+pub async fn monitor(
     cluster: Arc<ClusterHandle>,
     notices: Arc<Notices>,
     alarms: Arc<Alarms>,
     security: SecurityLog,
     stop: CancellationToken,
 ) {
-    let mut look = tokio::time::interval(LOOK_EVERY);
-    look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut poll = tokio::time::interval(POLL_INTERVAL);
+    poll.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     let mut leader = None;
-    let mut told = BTreeSet::new();
+    let mut published = BTreeSet::new();
     loop {
         tokio::select! {
             () = stop.cancelled() => break,
-            _ = look.tick() => {}
+            _ = poll.tick() => {}
         }
         let status = cluster.status();
-        follow_cluster(&status, &alarms);
+        update_alarms(&status, &alarms);
         let unrecorded =
             security.is_failed().then(|| "it cannot be written: the node's log says why".to_owned());
         alarms.set(kinds::SECURITY_LOG, unrecorded);
-        alarms.set(kinds::SECURITY_LOG_FILES, security.concern());
+        alarms.set(kinds::SECURITY_LOG_FILES, security.warning());
         cluster.set_alarms(to_members(&alarms));
-        tell_alarms(&cluster.alarms(), status.node_id, &mut told, &notices);
-        leader = compare(&status, leader, &notices);
+        publish_alarms(&cluster.alarms(), status.node_id, &mut published, &notices);
+        leader = publish_changes(&status, leader, &notices);
     }
     notices.raise(
         "stopping",
-        &Words {
+        &NoticeText {
             severity: v1::Severity::Warning,
             kind: "NODE_STOPPING",
             russian: "Сервер останавливается: рабочее место переключится на другой".into(),
@@ -137,19 +137,19 @@ pub async fn follow(
 }
 
 /// Sets and clears this node's alarms according to the cluster layer's status.
-fn follow_cluster(status: &ClusterStatus, alarms: &Alarms) {
+fn update_alarms(status: &ClusterStatus, alarms: &Alarms) {
     const FOLLOWED: [&str; 4] =
         [kinds::CLOCK_DEVIATES, kinds::CLOCK_STEP, kinds::HASH_DIFFERS, kinds::HASH_TIE];
     for kind in FOLLOWED {
-        let words: Vec<&str> = status
+        let content: Vec<&str> = status
             .alarms
             .iter()
-            .map(|text| kinds::of_text(text))
-            .filter_map(|(row, words)| row.filter(|row| row.kind == kind).map(|_| words))
+            .map(|text| kinds::parse(text))
+            .filter_map(|(row, content)| row.filter(|row| row.kind == kind).map(|_| content))
             .collect();
-        alarms.set(kind, (!words.is_empty()).then(|| words.join("; ")));
+        alarms.set(kind, (!content.is_empty()).then(|| content.join("; ")));
     }
-    let away: Vec<String> = status
+    let unreachable: Vec<String> = status
         .members
         .iter()
         .filter(|member| member.id != status.node_id && !member.connected)
@@ -157,7 +157,7 @@ fn follow_cluster(status: &ClusterStatus, alarms: &Alarms) {
         .collect();
     alarms.set(
         kinds::MEMBER_DOWN,
-        (!away.is_empty()).then(|| format!("cannot be reached: node {}", away.join(", "))),
+        (!unreachable.is_empty()).then(|| format!("cannot be reached: node {}", unreachable.join(", "))),
     );
     let quarantined = match &status.phase {
         NodePhase::Quarantined { reason, remedy } => Some(format!("{reason}. {remedy}")),
@@ -170,9 +170,9 @@ fn follow_cluster(status: &ClusterStatus, alarms: &Alarms) {
 
 /// Converts this node's alarms into the form that members exchange.
 fn to_members(alarms: &Alarms) -> Vec<MemberAlarm> {
-    let standing = alarms.list().into_iter();
-    standing
-        .map(|Standing { alarm, since }| {
+    let active = alarms.list().into_iter();
+    active
+        .map(|ActiveAlarm { alarm, since }| {
             let since = since.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
             MemberAlarm {
                 kind: alarm.kind.into_owned(),
@@ -185,44 +185,44 @@ fn to_members(alarms: &Alarms) -> Vec<MemberAlarm> {
         .collect()
 }
 
-/// Raises and clears notices for the alarms that staff must know about, on any member. `told` holds the alarm
+/// Raises and clears notices for the alarms that staff must know about, on any member. `published` holds the alarm
 /// kind and node of each active notice.
-fn tell_alarms(
+fn publish_alarms(
     members: &[MemberAlarms],
-    own: u64,
-    told: &mut BTreeSet<(&'static str, u64)>,
+    local_id: u64,
+    published: &mut BTreeSet<(&'static str, u64)>,
     notices: &Notices,
 ) {
-    let mut standing = BTreeSet::new();
+    let mut active = BTreeSet::new();
     for member in members {
         for alarm in &member.alarms {
             // A member that runs a newer release may report alarm kinds that are unknown here.
-            let Some(row) = kinds::find(&alarm.kind).filter(|row| row.tell) else { continue };
-            standing.insert((row.kind, member.node));
-            if !told.insert((row.kind, member.node)) {
+            let Some(row) = kinds::find(&alarm.kind).filter(|row| row.notify) else { continue };
+            active.insert((row.kind, member.node));
+            if !published.insert((row.kind, member.node)) {
                 continue;
             }
-            let severity = match Severity::of_number(alarm.severity) {
+            let severity = match Severity::from_number(alarm.severity) {
                 Severity::Warning => v1::Severity::Warning,
                 Severity::Alarm => v1::Severity::Alarm,
             };
-            let (russian, english) = if member.node == own {
+            let (russian, english) = if member.node == local_id {
                 (alarm.text_ru.clone(), alarm.text_en.clone())
             } else {
                 let node = member.node;
                 (format!("Сервер {node}: {}", alarm.text_ru), format!("node {node}: {}", alarm.text_en))
             };
-            let words = Words { severity, kind: row.kind, russian, english };
-            notices.raise(&key_of(row.kind, member.node), &words);
+            let content = NoticeText { severity, kind: row.kind, russian, english };
+            notices.raise(&key_of(row.kind, member.node), &content);
         }
     }
-    let over: Vec<_> = told.difference(&standing).copied().collect();
+    let over: Vec<_> = published.difference(&active).copied().collect();
     for (kind, node) in over {
-        told.remove(&(kind, node));
+        published.remove(&(kind, node));
         let text = kinds::find(kind).map_or(kind, |row| row.text_ru);
         notices.clear(
             &key_of(kind, node),
-            &Words {
+            &NoticeText {
                 severity: v1::Severity::Info,
                 kind: ALARM_OVER,
                 russian: format!("Снято (сервер {node}): {text}"),
@@ -238,17 +238,18 @@ fn key_of(kind: &str, node: u64) -> String {
 
 /// Publishes changes of the leader, member connections and quarantine since the last poll. Returns the last
 /// known leader.
-fn compare(status: &ClusterStatus, leader_before: Option<u64>, notices: &Notices) -> Option<u64> {
+fn publish_changes(status: &ClusterStatus, leader_before: Option<u64>, notices: &Notices) -> Option<u64> {
     let leader = match status.role {
         Role::Leader { .. } => Some(status.node_id),
         Role::Follower { leader } => leader,
         Role::Candidate => None,
     };
-    let words = |severity, kind, russian: String, english: String| Words { severity, kind, russian, english };
+    let content =
+        |severity, kind, russian: String, english: String| NoticeText { severity, kind, russian, english };
     match leader {
         None => notices.raise(
             "no-leader",
-            &words(
+            &content(
                 v1::Severity::Warning,
                 "NO_LEADER",
                 "Серверы передают работу друг другу: сохранение займёт несколько секунд, ничего не потеряно"
@@ -259,7 +260,7 @@ fn compare(status: &ClusterStatus, leader_before: Option<u64>, notices: &Notices
         Some(id) => {
             notices.clear(
                 "no-leader",
-                &words(
+                &content(
                     v1::Severity::Info,
                     "LEADER_KNOWN",
                     format!("Ведущий сервер: {id}"),
@@ -267,7 +268,7 @@ fn compare(status: &ClusterStatus, leader_before: Option<u64>, notices: &Notices
                 ),
             );
             if leader_before.is_some_and(|before| before != id) {
-                notices.tell(&words(
+                notices.publish(&content(
                     v1::Severity::Info,
                     "LEADER_CHANGED",
                     format!("Ведущим стал сервер {id}"),
@@ -282,7 +283,7 @@ fn compare(status: &ClusterStatus, leader_before: Option<u64>, notices: &Notices
         if member.connected {
             notices.clear(
                 &key,
-                &words(
+                &content(
                     v1::Severity::Info,
                     "MEMBER_UP",
                     format!("Связь с сервером {id} восстановлена"),
@@ -292,7 +293,7 @@ fn compare(status: &ClusterStatus, leader_before: Option<u64>, notices: &Notices
         } else {
             notices.raise(
                 &key,
-                &words(
+                &content(
                     v1::Severity::Warning,
                     "MEMBER_DOWN",
                     format!("Нет связи с сервером {id}"),
@@ -304,7 +305,7 @@ fn compare(status: &ClusterStatus, leader_before: Option<u64>, notices: &Notices
     if let NodePhase::Quarantined { reason, remedy } = &status.phase {
         notices.raise(
             "quarantined",
-            &words(
+            &content(
                 v1::Severity::Alarm,
                 "NODE_QUARANTINED",
                 format!("Сервер {} закрыт: данные не прошли проверку", status.node_id),
@@ -353,23 +354,23 @@ mod tests {
 
     #[test]
     fn alarms_people_must_know_are_told_with_their_end() {
-        let (alarms, notices, mut told) = (Alarms::default(), Notices::default(), BTreeSet::new());
-        let (_, mut heard) = notices.subscribe();
+        let (alarms, notices, mut published) = (Alarms::default(), Notices::default(), BTreeSet::new());
+        let (_, mut received) = notices.subscribe();
         let members = |alarms: &Alarms| {
             [
-                MemberAlarms { node: 1, heard_ms_ago: 0, alarms: to_members(alarms) },
-                MemberAlarms { node: 2, heard_ms_ago: 90, alarms: to_members(alarms) },
+                MemberAlarms { node: 1, age_ms: 0, alarms: to_members(alarms) },
+                MemberAlarms { node: 2, age_ms: 90, alarms: to_members(alarms) },
             ]
         };
         alarms.raise((kinds::DISK_FULL, "3 % free"));
         alarms.raise((kinds::BACKUP_OVERDUE, "30 h"));
-        tell_alarms(&members(&alarms), 1, &mut told, &notices);
-        tell_alarms(&members(&alarms), 1, &mut told, &notices);
+        publish_alarms(&members(&alarms), 1, &mut published, &notices);
+        publish_alarms(&members(&alarms), 1, &mut published, &notices);
         assert_eq!(notices.subscribe().0.len(), 2, "they stand for whoever attaches later");
         alarms.clear(kinds::DISK_FULL);
-        tell_alarms(&members(&alarms), 1, &mut told, &notices);
+        publish_alarms(&members(&alarms), 1, &mut published, &notices);
         let mut texts = Vec::new();
-        while let Ok(notice) = heard.try_recv() {
+        while let Ok(notice) = received.try_recv() {
             texts.push((notice.kind, notice.text_en));
         }
         let text = |kind: &str, text: &str| (kind.to_owned(), text.to_owned());
@@ -390,20 +391,20 @@ mod tests {
         let alarms = Alarms::default();
         let mut seen = status(Role::Candidate, false);
         seen.alarms = vec!["HASH_DIFFERS: node 3, rows at index 7".into()];
-        follow_cluster(&seen, &alarms);
+        update_alarms(&seen, &alarms);
         let list = alarms.list();
         let found: Vec<&str> = list.iter().map(|one| &*one.alarm.kind).collect();
         assert_eq!(found, ["HASH_DIFFERS", "MEMBER_DOWN", "NO_LEADER"]);
         assert_eq!(list[1].alarm.reason, "cannot be reached: node 2");
-        follow_cluster(&status(Role::Leader { ready: true }, true), &alarms);
+        update_alarms(&status(Role::Leader { ready: true }, true), &alarms);
         assert!(alarms.list().is_empty(), "{:?}", alarms.list());
     }
 
     #[test]
     fn changes_are_told_once_and_conditions_stand() {
         let notices = Notices::default();
-        let (standing, mut told) = notices.subscribe();
-        assert!(standing.is_empty());
+        let (active, mut published) = notices.subscribe();
+        assert!(active.is_empty());
         let mut leader = None;
         for (role, connected) in [
             (Role::Follower { leader: Some(2) }, true),
@@ -413,11 +414,11 @@ mod tests {
             (Role::Leader { ready: true }, false),
             (Role::Leader { ready: true }, true),
         ] {
-            leader = compare(&status(role, connected), leader, &notices);
+            leader = publish_changes(&status(role, connected), leader, &notices);
         }
         let mut kinds = Vec::new();
         let mut last = 0;
-        while let Ok(notice) = told.try_recv() {
+        while let Ok(notice) = published.try_recv() {
             assert_eq!(notice.sequence, last + 1);
             last = notice.sequence;
             kinds.push(notice.kind);

@@ -2,10 +2,10 @@
 
 use crate::{
     failure::Failure,
-    wire::{Converted, actor, deadline, from_wire, one_of, timestamp, to_wire},
+    wire::{Converted, actor, deadline, from_wire, invalid_enum, timestamp, to_wire},
 };
 use okno_domain::{
-    complaint::{Complaint, Ground, Outcome, Standing},
+    complaint::{Complaint, DeadlineStatus, Ground, Outcome},
     typed,
 };
 use okno_proto::v1;
@@ -35,7 +35,7 @@ pub fn ground(ground: Ground) -> i32 {
 pub fn outcome_from(request: &v1::EndComplaintRequest) -> Converted<Outcome> {
     let to = typed::line(&request.forwarded_to);
     Ok(match request.outcome() {
-        v1::ComplaintOutcome::Unspecified => return Err(one_of("outcome")),
+        v1::ComplaintOutcome::Unspecified => return Err(invalid_enum("outcome")),
         v1::ComplaintOutcome::Forwarded => Outcome::Forwarded { to },
         _ if !to.is_empty() => {
             let russian = "только для жалобы, направленной в другой орган";
@@ -48,11 +48,11 @@ pub fn outcome_from(request: &v1::EndComplaintRequest) -> Converted<Outcome> {
     })
 }
 
-pub fn complaint(id: &str, complaint: &Complaint, standing: Standing) -> v1::Complaint {
+pub fn complaint(id: &str, complaint: &Complaint, status: DeadlineStatus) -> v1::Complaint {
     let Some(recorded) = &complaint.head().recorded else { return v1::Complaint::default() };
     let lodged = &recorded.lodged;
     let case = lodged.case.as_ref();
-    let mut told = v1::Complaint {
+    let mut message = v1::Complaint {
         complaint_id: id.to_owned(),
         number: complaint.number(),
         office: lodged.office.clone(),
@@ -65,8 +65,8 @@ pub fn complaint(id: &str, complaint: &Complaint, standing: Standing) -> v1::Com
         case_number: case.and_then(|case| case.number).map(|number| number.to_string()).unwrap_or_default(),
         registered_on: recorded.on.to_string(),
         registered_by: actor(&recorded.by, "", ""),
-        deadline: standing.deadline.map(|last| deadline(last, standing.overdue)),
-        overdue: standing.overdue,
+        deadline: status.deadline.map(|last| deadline(last, status.overdue)),
+        overdue: status.overdue,
         ..Default::default()
     };
     if let Some(ended) = &complaint.head().ended {
@@ -76,16 +76,16 @@ pub fn complaint(id: &str, complaint: &Complaint, standing: Standing) -> v1::Com
             Outcome::Rejected => v1::ComplaintOutcome::Rejected,
             Outcome::Unanswered => v1::ComplaintOutcome::Unanswered,
             Outcome::Forwarded { to } => {
-                told.forwarded_to.clone_from(to);
+                message.forwarded_to.clone_from(to);
                 v1::ComplaintOutcome::Forwarded
             }
         };
-        told.outcome = outcome.into();
-        told.answer.clone_from(&ended.answer);
-        told.reference.clone_from(&ended.reference);
-        told.ended_on = ended.on.to_string();
-        told.end_recorded_at = timestamp(ended.at_ms);
-        told.ended_by = actor(&ended.by, "", "");
+        message.outcome = outcome.into();
+        message.answer.clone_from(&ended.answer);
+        message.reference.clone_from(&ended.reference);
+        message.ended_on = ended.on.to_string();
+        message.end_recorded_at = timestamp(ended.at_ms);
+        message.ended_by = actor(&ended.by, "", "");
     }
-    told
+    message
 }

@@ -14,10 +14,10 @@ use crate::{
 };
 use jiff::civil::Date;
 use okno_domain::{
-    complaint::{CaseNamed, Command, Complaint, Lodged, Outcome, Standing},
+    complaint::{Command, Complaint, DeadlineStatus, LinkedCase, Lodged, Outcome},
     entity::{EntityRef, Kind},
     ids,
-    number::{CaseNumber, NotANumber},
+    number::{CaseNumber, InvalidNumber},
     refusal::{COMPLAINT_UNKNOWN, refuse},
     typed,
 };
@@ -28,12 +28,13 @@ use std::{collections::BTreeMap, sync::Arc};
 const PAGE: (u32, u32) = (50, 200);
 /// The maximum number of complaints that one call counts. This takes about a second, and is far more than an
 /// office ever receives.
-const COUNTED_MAX: u32 = 20_000;
-const COUNTED_AT_ONCE: usize = 200;
+const COUNT_MAX: u32 = 20_000;
+const COUNT_BATCH: usize = 200;
 
 fn complaint_ref(id: &str) -> Result<EntityRef, Failure> {
-    let wrong = |_| Failure::field("complaint_id", "ожидается UUID жалобы", "expected the complaint's UUID");
-    Ok(EntityRef { kind: Kind::Complaint, id: case_ref(id).map_err(wrong)?.id })
+    let invalid =
+        |_| Failure::field("complaint_id", "ожидается UUID жалобы", "expected the complaint's UUID");
+    Ok(EntityRef { kind: Kind::Complaint, id: case_ref(id).map_err(invalid)?.id })
 }
 
 fn period(from: &str, to: &str) -> Result<(Date, Date), Failure> {
@@ -45,33 +46,34 @@ fn period(from: &str, to: &str) -> Result<(Date, Date), Failure> {
 }
 
 impl Backend {
-    fn standing(&self, complaint: &Complaint) -> Standing {
+    fn deadline_status(&self, complaint: &Complaint) -> DeadlineStatus {
         let world = self.query.world();
-        complaint.standing(&world.catalogue, &world.directory, self.wall_ms())
+        complaint.deadline_status(&world.catalogue, &world.directory, self.wall_ms())
     }
 
     /// Resolves the case that a complaint refers to, by id or number. People complain where they live, so the
     /// case may belong to another office. The complaint then gets only the case's number, because its id is
     /// reserved for those who may read it.
-    async fn case_named(&self, context: &CallContext, text: &str) -> Result<Option<CaseNamed>, Failure> {
+    async fn resolve_case(&self, context: &CallContext, text: &str) -> Result<Option<LinkedCase>, Failure> {
         if text.trim().is_empty() {
             return Ok(None);
         }
-        self.read_point(context, None).await?;
+        self.read_barrier(context, None).await?;
         let scope = self.scope(context)?;
         let case = match (case_ref(text), text.parse::<CaseNumber>()) {
-            (Ok(case), _) => self.long_read(|| self.query.case(&case.id))?,
-            (_, Ok(number)) => {
-                self.long_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?.cases.pop()
-            }
-            (_, Err(NotANumber::CheckDigit)) => {
+            (Ok(case), _) => self.blocking_read(|| self.query.case(&case.id))?,
+            (_, Ok(number)) => self
+                .blocking_read(|| self.query.list_cases(&CaseFilter::Number(number), None, 1))?
+                .cases
+                .pop(),
+            (_, Err(InvalidNumber::CheckDigit)) => {
                 return Err(Failure::field(
                     "case",
                     "в номере дела ошибка",
                     "the check digit of the number is wrong",
                 ));
             }
-            (_, Err(NotANumber::Form)) => {
+            (_, Err(InvalidNumber::Form)) => {
                 return Err(Failure::field(
                     "case",
                     "в номере дела 11 цифр",
@@ -81,7 +83,7 @@ impl Backend {
         };
         let case = case.ok_or_else(case_unknown)?.value;
         let id = if scope.covers(&case.head().office) { case.id().to_owned() } else { String::new() };
-        Ok(Some(CaseNamed { id, number: case.head().shown_number() }))
+        Ok(Some(LinkedCase { id, number: case.head().public_number() }))
     }
 }
 
@@ -116,13 +118,13 @@ async fn record_complaint(
     message: v1::RecordComplaintRequest,
 ) -> Result<v1::RecordComplaintResponse, Failure> {
     let lodged = Lodged {
-        office: backend.office_typed(required("office", &message.office)?),
+        office: backend.resolve_office(required("office", &message.office)?),
         complainant: typed::line(&message.complainant),
         contact: message.contact.trim().to_owned(),
         ground: convert::ground_from(message.ground)?,
         against: typed::line(&message.against),
         text: message.text.trim().to_owned(),
-        case: backend.case_named(&context, &message.case).await?,
+        case: backend.resolve_case(&context, &message.case).await?,
     };
     let on = date_opt("registered_on", &message.registered_on)?;
     // The id derives from the request, like a case id, so that a retry records the same complaint.
@@ -131,7 +133,7 @@ async fn record_complaint(
     let command = Command::Record { lodged: Box::new(lodged), on };
     let ((), mut meta) = backend.command_to::<Complaint>(&context, request, target, command).await?;
     let numbered =
-        backend.numbered::<Complaint>(&context, &id, &mut meta, |one| one.head().number != 0).await;
+        backend.wait_for_number::<Complaint>(&context, &id, &mut meta, |one| one.head().number != 0).await;
     let number = numbered.map(|complaint| complaint.number()).unwrap_or_default();
     Ok(v1::RecordComplaintResponse { meta, complaint_id: id, number })
 }
@@ -159,10 +161,10 @@ async fn get_complaint(
     message: v1::GetComplaintRequest,
 ) -> Result<v1::GetComplaintResponse, Failure> {
     let target = complaint_ref(&message.complaint_id)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
-    let found = backend.long_read(|| backend.query.snapshot()?.entity::<Complaint>(&target.id))?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let found = backend.blocking_read(|| backend.query.snapshot()?.entity::<Complaint>(&target.id))?;
     let found = found.ok_or_else(|| Failure::Refused(refuse(COMPLAINT_UNKNOWN)))?;
-    let complaint = convert::complaint(&target.id, &found.value, backend.standing(&found.value));
+    let complaint = convert::complaint(&target.id, &found.value, backend.deadline_status(&found.value));
     backend.own_office(&context, &complaint.office)?;
     backend.record_read(&context, &target.to_string())?;
     Ok(v1::GetComplaintResponse {
@@ -177,24 +179,25 @@ async fn list_complaints(
     message: v1::ListComplaintsRequest,
 ) -> Result<v1::ListComplaintsResponse, Failure> {
     let (from, to) = period(&message.from, &message.to)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let office = backend.own_office(&context, &message.office)?;
     let filter = format!("complaints office={office} days={from}..{to} open={}", message.open_only);
     let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
     backend.record_read(&context, &filter)?;
     let meta = backend.read_meta();
-    let which = registers::Complaints { office: &office, from, to, open_only: message.open_only };
+    let which = registers::ComplaintFilter { office: &office, from, to, open_only: message.open_only };
     let found =
-        backend.long_read(|| backend.query.snapshot()?.complaints(which, after.as_ref(), page.size))?;
+        backend.blocking_read(|| backend.query.snapshot()?.complaints(which, after.as_ref(), page.size))?;
     if found.items.is_empty() {
         backend.expect_office(&context, &office).await?;
     }
-    let told = |(id, one): &(String, Complaint)| convert::complaint(id, one, backend.standing(one));
+    let to_proto =
+        |(id, one): &(String, Complaint)| convert::complaint(id, one, backend.deadline_status(one));
     let next = found.next.map(|next| backend.next_page(&context, filter.as_bytes(), &cursor_bytes(&next)));
     Ok(v1::ListComplaintsResponse {
         meta,
-        complaints: found.items.iter().map(told).collect(),
+        complaints: found.items.iter().map(to_proto).collect(),
         next_page_token: next.unwrap_or_default(),
     })
 }
@@ -205,31 +208,31 @@ async fn get_complaint_counts(
     message: v1::GetComplaintCountsRequest,
 ) -> Result<v1::GetComplaintCountsResponse, Failure> {
     let (from, to) = period(&message.from, &message.to)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let office = backend.own_office(&context, &message.office)?;
     let meta = backend.read_meta();
     let (mut all, mut grounds) = (v1::ComplaintCount::default(), BTreeMap::new());
-    backend.long_read(|| {
+    backend.blocking_read(|| {
         let (snapshot, mut after) = (backend.query.snapshot()?, None);
-        let which = registers::Complaints { office: &office, from, to, open_only: false };
+        let which = registers::ComplaintFilter { office: &office, from, to, open_only: false };
         loop {
-            let found = snapshot.complaints(which, after.as_ref(), COUNTED_AT_ONCE)?;
+            let found = snapshot.complaints(which, after.as_ref(), COUNT_BATCH)?;
             for (_, complaint) in &found.items {
                 let Some(recorded) = &complaint.head().recorded else { continue };
                 let ground = convert::ground(recorded.lodged.ground);
                 let own =
                     grounds.entry(ground).or_insert(v1::ComplaintCount { ground, ..Default::default() });
-                let overdue = backend.standing(complaint).overdue;
+                let overdue = backend.deadline_status(complaint).overdue;
                 count(own, complaint, overdue);
                 count(&mut all, complaint, overdue);
             }
             after = found.next;
-            if after.is_none() || all.registered > COUNTED_MAX {
+            if after.is_none() || all.registered > COUNT_MAX {
                 return Ok(());
             }
         }
     })?;
-    if all.registered > COUNTED_MAX {
+    if all.registered > COUNT_MAX {
         return Err(Failure::field(
             "to",
             "слишком много жалоб: возьмите период короче",

@@ -2,12 +2,12 @@
 //! asynchronously.
 
 use crate::{
-    backend::{WriteRequest, wrong_reply},
+    backend::{WriteRequest, unexpected_reply},
     failure::Failure,
     features::{
         channels::{
             self,
-            convert::{content, cut, token},
+            convert::{content, token, truncate_id},
         },
         files::store::id_of,
     },
@@ -16,8 +16,8 @@ use crate::{
 };
 use okno_domain::{
     channel::{
-        Command, NewLetter, Reply,
-        notes::{Came, Effect, Note},
+        Command, NewInbound, Reply,
+        notes::{AsyncAnswer, Effect, Note},
     },
     exchange::FILES_MAX,
     file::FileId,
@@ -38,7 +38,7 @@ impl NodeBackend {
         let meta = message.meta.take();
         let request = WriteRequest::of(context, meta, &message)?;
         let target = channels::convert::channel_ref(&message.channel)?;
-        channels::convert::within_call(message.notes.len())?;
+        channels::convert::check_item_count(message.notes.len())?;
         let notes = message.notes.into_iter().map(note_from).collect::<Result<Vec<_>, _>>()?;
         for note in &notes {
             // The case's office will be able to read these files, so a connector may attach only files that
@@ -47,7 +47,7 @@ impl NodeBackend {
                 self.file_readable(context, *id).await?;
             }
             if let Note::Poll { queue, for_ms: 1.., .. } = note {
-                self.read_point(context, None).await?;
+                self.read_barrier(context, None).await?;
                 self.expect_sole_poller(&message.channel, queue)?;
             }
         }
@@ -62,14 +62,14 @@ impl NodeBackend {
                 });
                 Ok(v1::NoteMessagesResponse { results: results.collect(), meta })
             }
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 
     /// Refuses if another channel holds the polling lease for `queue`. A channel knows only its own poller,
     /// so two leases can be granted at the same moment. The first one to be renewed is then refused.
     fn expect_sole_poller(&self, own: &str, queue: &str) -> Result<(), Failure> {
-        let look = || {
+        let find_other = || {
             let view = self.query.snapshot()?;
             for code in view.channels(None, CHANNELS_MAX)?.into_iter().filter(|code| code != own) {
                 let poller = view.channel_head(&code)?.and_then(|head| head.root.poller);
@@ -79,7 +79,7 @@ impl NodeBackend {
             }
             Ok(None)
         };
-        match look().map_err(|error| self.unreadable(error))? {
+        match find_other().map_err(|error| self.storage_failure(error))? {
             Some(other) => Err(Failure::Refused(refuse(POLLER_OTHER).with("channel", other))),
             None => Ok(()),
         }
@@ -100,15 +100,15 @@ fn files(ids: &[String]) -> Result<Vec<FileId>, Failure> {
 fn note_from(note: v1::MessageNote) -> Result<Note, Failure> {
     Ok(match note.said {
         Some(Said::Leaves(leaves)) => Note::Leaves {
-            id: cut(leaves.message_id),
+            id: truncate_id(leaves.message_id),
             token: token(&leaves.token),
             outside_id: leaves.outside_id,
             body: content(leaves.body)?,
             file: (!leaves.file.is_empty()).then(|| id_of(&leaves.file).map(FileId)).transpose()?,
         },
         Some(Said::Find(find)) => Note::Find { outside_id: find.outside_id, answer_id: find.answer_id },
-        Some(Said::Answer(came)) => Note::Answer(Came {
-            effect: match came.effect() {
+        Some(Said::Answer(received)) => Note::Answer(AsyncAnswer {
+            effect: match received.effect() {
                 v1::AnswerEffect::Complete => Effect::Complete,
                 v1::AnswerEffect::Reject => Effect::Reject,
                 v1::AnswerEffect::Progress => Effect::Progress,
@@ -122,22 +122,22 @@ fn note_from(note: v1::MessageNote) -> Result<Note, Failure> {
                     ));
                 }
             },
-            files: files(&came.files)?,
-            outside_id: came.outside_id,
-            answer_id: came.answer_id,
-            text: came.text,
-            body: came.body.map(content).transpose()?,
+            files: files(&received.files)?,
+            outside_id: received.outside_id,
+            answer_id: received.answer_id,
+            text: received.text,
+            body: received.body.map(content).transpose()?,
         }),
-        Some(Said::Letter(came)) => Note::Letter {
-            files: files(&came.files)?,
-            parked: came.parked,
-            settled: came.settled,
-            letter: NewLetter {
-                outside_id: came.outside_id,
-                about: came.about,
-                kind: came.kind,
-                subject: came.subject,
-                body: content(came.body)?,
+        Some(Said::Letter(received)) => Note::Letter {
+            files: files(&received.files)?,
+            parked: received.parked,
+            settled: received.settled,
+            letter: NewInbound {
+                outside_id: received.outside_id,
+                about: received.about,
+                kind: received.kind,
+                subject: received.subject,
+                body: content(received.body)?,
             },
         },
         Some(Said::Poll(poll)) => Note::Poll { queue: poll.queue, holder: poll.holder, for_ms: poll.for_ms },

@@ -7,7 +7,7 @@
 //!
 //! Invariants:
 //! - This node has one session per channel, certificate and instance: the newest.
-//! - A connector has at most [`CALLS_MAX`] calls and [`STREAMS_OF_ONE_MAX`] streams in progress here, and
+//! - A connector has at most [`CALLS_MAX`] calls and [`CONNECTOR_STREAMS_MAX`] streams in progress here, and
 //!   attaches at most [`ATTACHES_MAX`] times per [`ATTACH_WINDOW`].
 //! - A channel's wait queue is dropped after its last caller has left.
 
@@ -29,8 +29,8 @@ use okno_domain::{
 use okno_runtime::{
     call::{Call, CallResult},
     channels::{
-        Ask, ChannelHead, Delivered, Keeper, LeaderAnswer, Session, SessionName, Worth,
-        presence::SESSIONS_MAX,
+        ChannelHead, ChannelTracker, DeliveryRef, LeaderRequest, LeaderResponse, PollHint, Session,
+        SessionName, presence::SESSIONS_MAX,
     },
 };
 use okno_settings::{between, section};
@@ -57,23 +57,23 @@ const ATTACHES_MAX: usize = 20;
 const ATTACH_WINDOW: Duration = Duration::from_secs(10);
 /// The maximum number of concurrent streams per certificate. It is several times the number of processes that
 /// share a channel's work on a node, and far below the node's total limit.
-const STREAMS_OF_ONE_MAX: usize = 16;
+const CONNECTOR_STREAMS_MAX: usize = 16;
 /// The number of tracked connectors at which idle ones are evicted. It covers all connectors that the
 /// settings of many channels name.
-const GUARDED_MAX: usize = 4_096;
+const TRACKED_MAX: usize = 4_096;
 /// The time limit for one dispatch. It is longer than a leader election.
-const HAND_OUT_WITHIN: Duration = Duration::from_secs(10);
+const DISPATCH_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time limit for a request to the leader about deliveries.
-pub const ASK_WITHIN: Duration = Duration::from_secs(5);
+pub const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The minimum time that a caller waits for its turn, even if it does not want to wait for messages. The
 /// callers ahead of it finish quickly.
-const TURN_WITHIN: Duration = Duration::from_secs(2);
+const TURN_TIMEOUT: Duration = Duration::from_secs(2);
 /// The minimum delay before an empty channel is tried again, unless it changes.
-const AGAIN_MIN: Duration = Duration::from_millis(50);
+const RECHECK_MIN: Duration = Duration::from_millis(50);
 /// The maximum delay before a channel is checked again. It is bounded because node clocks differ slightly.
-const LOOK_AFTER: Duration = Duration::from_secs(10);
+const RECHECK_MAX: Duration = Duration::from_secs(10);
 /// The interval at which this node reports its sessions to the leader.
-const TELL_EVERY: Duration = Duration::from_secs(2);
+const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 
 section! {
     /// Streams of connectors, which carry the traffic of integration channels.
@@ -87,27 +87,27 @@ section! {
 
 /// This node's dispatch state: the wait queues of channels, the attached sessions, and the limits per
 /// connector.
-pub struct Traffic {
-    pub keeper: Keeper,
+pub struct Dispatcher {
+    pub tracker: ChannelTracker,
     /// The interval between heartbeats on a stream.
     pub heartbeat: Duration,
     /// Limits the number of concurrent connector streams on this node.
     pub streams: Arc<Semaphore>,
-    lines: Mutex<BTreeMap<String, Arc<Line>>>,
+    queues: Mutex<BTreeMap<String, Arc<WaitQueue>>>,
     sessions: Mutex<BTreeMap<(String, String, String), Attached>>,
-    guards: Mutex<BTreeMap<String, Guard>>,
+    limits: Mutex<BTreeMap<String, ConnectorLimits>>,
 }
 
 /// The queue of callers that wait for one channel's messages. The holder of `turn` may dispatch.
-struct Line {
+struct WaitQueue {
     /// The log index of the channel's latest commit known to this node.
-    moved: watch::Sender<u64>,
-    turn: tokio::sync::Mutex<LastHandOut>,
+    changed: watch::Sender<u64>,
+    turn: tokio::sync::Mutex<LastDispatch>,
 }
 
 /// The result of the channel's last dispatch that returned no messages.
 #[derive(Default)]
-struct LastHandOut {
+struct LastDispatch {
     /// The log index at which the channel had nothing to dispatch.
     empty_at: u64,
     /// The time at which a message may become ready, in milliseconds since the Unix epoch.
@@ -119,30 +119,30 @@ struct LastHandOut {
 struct Attached {
     software: String,
     attached_ms: i64,
-    shown: Arc<Shown>,
+    stats: Arc<SessionStats>,
     /// Cancelled when a newer session replaces this one.
     replaced: CancellationToken,
 }
 
 /// The live statistics of a session, which are reported to the leader.
 #[derive(Debug, Default)]
-pub struct Shown {
+pub struct SessionStats {
     pub heard_ms: AtomicI64,
     pub unacknowledged: AtomicU32,
     pub working: AtomicU32,
 }
 
-struct Guard {
+struct ConnectorLimits {
     calls: Arc<Semaphore>,
     streams: Arc<Semaphore>,
     attached: Vec<Instant>,
 }
 
-impl Guard {
+impl ConnectorLimits {
     fn new() -> Self {
         Self {
             calls: Arc::new(Semaphore::new(CALLS_MAX)),
-            streams: Arc::new(Semaphore::new(STREAMS_OF_ONE_MAX)),
+            streams: Arc::new(Semaphore::new(CONNECTOR_STREAMS_MAX)),
             attached: Vec::new(),
         }
     }
@@ -164,14 +164,14 @@ impl Guard {
             });
         }
         self.streams.clone().try_acquire_owned().map_err(|_| {
-            let detail = format!("the connector has {STREAMS_OF_ONE_MAX} streams here, as many as it may");
+            let detail = format!("the connector has {CONNECTOR_STREAMS_MAX} streams here, as many as it may");
             Failure::exhausted("CONNECTORS_FULL", detail)
         })
     }
 }
 
 /// The result of a dispatch command: the leased messages, their time limits, and the results of any verdicts.
-pub struct HandedOut {
+pub struct Dispatched {
     pub exchanged: Exchanged,
     /// The log index of the commit.
     pub index: u64,
@@ -179,9 +179,9 @@ pub struct HandedOut {
 
 /// A session's registration in the session table. Dropping it removes the entry.
 pub struct SessionSlot {
-    traffic: Arc<Traffic>,
+    traffic: Arc<Dispatcher>,
     name: (String, String, String),
-    pub shown: Arc<Shown>,
+    pub stats: Arc<SessionStats>,
     pub replaced: CancellationToken,
 }
 
@@ -189,7 +189,7 @@ impl Drop for SessionSlot {
     fn drop(&mut self) {
         let mut sessions = self.traffic.sessions.lock();
         // A newer session may already have replaced this entry.
-        if sessions.get(&self.name).is_some_and(|own| Arc::ptr_eq(&own.shown, &self.shown)) {
+        if sessions.get(&self.name).is_some_and(|own| Arc::ptr_eq(&own.stats, &self.stats)) {
             sessions.remove(&self.name);
         }
     }
@@ -200,15 +200,15 @@ pub fn now_ms() -> i64 {
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
-impl Traffic {
-    pub fn new(keeper: Keeper, settings: &ChannelsSection) -> Self {
+impl Dispatcher {
+    pub fn new(tracker: ChannelTracker, settings: &ChannelsSection) -> Self {
         Self {
-            keeper,
+            tracker,
             heartbeat: settings.heartbeat,
             streams: Arc::new(Semaphore::new(settings.streams_max)),
-            lines: Mutex::default(),
+            queues: Mutex::default(),
             sessions: Mutex::default(),
-            guards: Mutex::default(),
+            limits: Mutex::default(),
         }
     }
 
@@ -224,14 +224,14 @@ impl Traffic {
         let attached = Attached {
             software: software.to_owned(),
             attached_ms: now_ms(),
-            shown: Arc::new(Shown { heard_ms: AtomicI64::new(now_ms()), ..Shown::default() }),
+            stats: Arc::new(SessionStats { heard_ms: AtomicI64::new(now_ms()), ..SessionStats::default() }),
             replaced: CancellationToken::new(),
         };
         if let Some(before) = self.sessions.lock().insert(name.clone(), attached.clone()) {
             before.replaced.cancel();
         }
-        let Attached { shown, replaced, .. } = attached;
-        SessionSlot { traffic: self.clone(), name, shown, replaced }
+        let Attached { stats, replaced, .. } = attached;
+        SessionSlot { traffic: self.clone(), name, stats, replaced }
     }
 
     /// Returns the number of attached streams per channel.
@@ -244,7 +244,7 @@ impl Traffic {
     }
 
     /// Takes a permit for one call of this connector. Fails if it has too many calls in progress.
-    pub fn call_of(&self, connector: &str) -> Result<OwnedSemaphorePermit, Failure> {
+    pub fn call_permit(&self, connector: &str) -> Result<OwnedSemaphorePermit, Failure> {
         let calls = self.guard(connector, |guard| guard.calls.clone());
         calls
             .try_acquire_owned()
@@ -252,49 +252,50 @@ impl Traffic {
     }
 
     /// Takes a permit for one stream of this connector. The stream is counted until the permit is dropped.
-    pub fn attach_of(&self, connector: &str) -> Result<OwnedSemaphorePermit, Failure> {
+    pub fn stream_permit(&self, connector: &str) -> Result<OwnedSemaphorePermit, Failure> {
         self.guard(connector, |guard| guard.attach(Instant::now()))
     }
 
-    fn guard<T>(&self, connector: &str, with: impl FnOnce(&mut Guard) -> T) -> T {
-        let mut guards = self.guards.lock();
-        if guards.len() >= GUARDED_MAX && !guards.contains_key(connector) {
+    fn guard<T>(&self, connector: &str, with: impl FnOnce(&mut ConnectorLimits) -> T) -> T {
+        let mut limits = self.limits.lock();
+        if limits.len() >= TRACKED_MAX && !limits.contains_key(connector) {
             // Only connectors with calls or streams in progress must be remembered. There are few.
-            guards.retain(|_, guard| {
+            limits.retain(|_, guard| {
                 guard.calls.available_permits() < CALLS_MAX
-                    || guard.streams.available_permits() < STREAMS_OF_ONE_MAX
+                    || guard.streams.available_permits() < CONNECTOR_STREAMS_MAX
             });
         }
-        with(guards.entry(connector.to_owned()).or_insert_with(Guard::new))
+        with(limits.entry(connector.to_owned()).or_insert_with(ConnectorLimits::new))
     }
 
-    fn line(&self, channel: &str) -> Arc<Line> {
-        let fresh = || Arc::new(Line { moved: watch::Sender::new(0), turn: tokio::sync::Mutex::default() });
-        self.lines.lock().entry(channel.to_owned()).or_insert_with(fresh).clone()
+    fn queue(&self, channel: &str) -> Arc<WaitQueue> {
+        let fresh =
+            || Arc::new(WaitQueue { changed: watch::Sender::new(0), turn: tokio::sync::Mutex::default() });
+        self.queues.lock().entry(channel.to_owned()).or_insert_with(fresh).clone()
     }
 
     /// Wakes the callers that wait for channels changed by this slice of applied entries.
     fn applied(&self, slice: &AppliedSlice) {
-        let entities = slice.entries.iter().filter(|entry| entry.moved);
-        let lines = self.lines.lock();
+        let entities = slice.entries.iter().filter(|entry| entry.changed);
+        let queues = self.queues.lock();
         for (entity, index) in entities.filter_map(|entry| Some((entry.entity.as_ref()?, entry.index))) {
             if entity.kind() == Kind::Channel.name()
-                && let Some(line) = lines.get(entity.id())
+                && let Some(queue) = queues.get(entity.id())
             {
-                line.moved.send_replace(index);
+                queue.changed.send_replace(index);
             }
         }
     }
 
     fn wake_all(&self, index: u64) {
-        for line in self.lines.lock().values() {
-            line.moved.send_replace(index);
+        for queue in self.queues.lock().values() {
+            queue.changed.send_replace(index);
         }
     }
 
     /// Removes the wait queues that have no callers.
-    fn forget_lines(&self) {
-        self.lines.lock().retain(|_, line| Arc::strong_count(line) > 1);
+    fn drop_idle_queues(&self) {
+        self.queues.lock().retain(|_, queue| Arc::strong_count(queue) > 1);
     }
 
     fn sessions(&self) -> Vec<Session> {
@@ -307,18 +308,18 @@ impl Traffic {
                 instance: instance.clone(),
                 software: attached.software.clone(),
                 attached_ms: attached.attached_ms,
-                heard_ms: attached.shown.heard_ms.load(Ordering::Relaxed),
-                unacknowledged: attached.shown.unacknowledged.load(Ordering::Relaxed),
-                working: attached.shown.working.load(Ordering::Relaxed),
+                heard_ms: attached.stats.heard_ms.load(Ordering::Relaxed),
+                unacknowledged: attached.stats.unacknowledged.load(Ordering::Relaxed),
+                working: attached.stats.working.load(Ordering::Relaxed),
             })
             .collect()
     }
 
     /// Cancels the sessions that the leader reports as replaced. The attach time must match, so a newer
     /// session of the same name is not affected.
-    fn replace(&self, told: &[(SessionName, i64)]) {
+    fn replace(&self, response: &[(SessionName, i64)]) {
         let sessions = self.sessions.lock();
-        for (name, attached_ms) in told {
+        for (name, attached_ms) in response {
             if let Some(attached) = sessions.get(name).filter(|own| own.attached_ms == *attached_ms) {
                 attached.replaced.cancel();
             }
@@ -330,9 +331,9 @@ impl Traffic {
 /// attached sessions to the leader.
 pub async fn follow(backend: Arc<NodeBackend>) {
     let mut slices = backend.query.subscribe();
-    let mut tell = tokio::time::interval(TELL_EVERY);
-    tell.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
-    let mut told_some = false;
+    let mut report = tokio::time::interval(REPORT_INTERVAL);
+    report.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    let mut reported_some = false;
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
@@ -341,32 +342,32 @@ pub async fn follow(backend: Arc<NodeBackend>) {
                 Err(RecvError::Lagged(_)) => backend.traffic.wake_all(backend.query.applied().0),
                 Err(RecvError::Closed) => return,
             },
-            _ = tell.tick() => {
-                backend.traffic.forget_lines();
+            _ = report.tick() => {
+                backend.traffic.drop_idle_queues();
                 let sessions = backend.traffic.sessions();
                 // One empty report follows the end of the last session, so that the leader does not have to
                 // wait for a timeout.
-                if !sessions.is_empty() || told_some {
-                    told_some = !sessions.is_empty();
-                    tokio::spawn(tell_leader(backend.clone(), sessions));
+                if !sessions.is_empty() || reported_some {
+                    reported_some = !sessions.is_empty();
+                    tokio::spawn(report_sessions(backend.clone(), sessions));
                 }
             }
         }
     }
 }
 
-async fn tell_leader(backend: Arc<NodeBackend>, sessions: Vec<Session>) {
-    let ask = Ask::Present { node: backend.node_id, sessions };
-    if let Some(LeaderAnswer::Replaced(told)) =
-        backend.traffic.keeper.ask(ask, Instant::now() + TELL_EVERY).await
+async fn report_sessions(backend: Arc<NodeBackend>, sessions: Vec<Session>) {
+    let request = LeaderRequest::Present { node: backend.node_id, sessions };
+    if let Some(LeaderResponse::Replaced(response)) =
+        backend.traffic.tracker.request(request, Instant::now() + REPORT_INTERVAL).await
     {
-        backend.traffic.replace(&told);
+        backend.traffic.replace(&response);
     }
 }
 
 impl NodeBackend {
     /// Returns the channel's head if its settings list this connector, and refuses otherwise.
-    pub fn own_channel(&self, code: &str, connector: &str) -> Result<ChannelHead, Failure> {
+    pub fn connector_channel(&self, code: &str, connector: &str) -> Result<ChannelHead, Failure> {
         let unknown = || Failure::Refused(refuse(CHANNEL_UNKNOWN).with("channel", code));
         let head = self.channel_head(code)?.ok_or_else(unknown)?;
         if head.settings.connectors.iter().any(|own| own == connector) {
@@ -386,24 +387,24 @@ impl NodeBackend {
         (connector, instance): (&str, &str),
         channel: &str,
         want: impl Fn() -> Take,
-        (mut named, until): (Option<WriteRequest>, Option<Instant>),
-    ) -> Result<Option<HandedOut>, Failure> {
-        let line = self.traffic.line(channel);
-        let turn_until = until.map(|until| until.max(Instant::now() + TURN_WITHIN));
+        (mut caller_request, until): (Option<WriteRequest>, Option<Instant>),
+    ) -> Result<Option<Dispatched>, Failure> {
+        let queue = self.traffic.queue(channel);
+        let turn_until = until.map(|until| until.max(Instant::now() + TURN_TIMEOUT));
         loop {
             // A retry gets the stored response to its request id, whatever the channel holds now.
-            let again = named.as_ref().is_some_and(|named| named.attempt > 1);
-            let mut moved = line.moved.subscribe();
+            let again = caller_request.as_ref().is_some_and(|caller_request| caller_request.attempt > 1);
+            let mut changed = queue.changed.subscribe();
             let pause = {
-                let mut asked = match turn_until {
-                    None => line.turn.lock().await,
-                    Some(until) => match tokio::time::timeout_at(until.into(), line.turn.lock()).await {
-                        Ok(asked) => asked,
+                let mut last = match turn_until {
+                    None => queue.turn.lock().await,
+                    Some(until) => match tokio::time::timeout_at(until.into(), queue.turn.lock()).await {
+                        Ok(last) => last,
                         Err(_) => return Ok(None),
                     },
                 };
-                let head = self.own_channel(channel, connector)?;
-                match pause_of(&head, &asked).filter(|_| !again) {
+                let head = self.connector_channel(channel, connector)?;
+                match dispatch_delay(&head, &last).filter(|_| !again) {
                     None => {
                         let want = want();
                         if want.messages == 0 {
@@ -411,24 +412,25 @@ impl NodeBackend {
                             // next caller.
                             return Ok(None);
                         }
-                        let handed =
-                            self.exchange_own((connector, instance), channel, (want, named.take())).await?;
+                        let dispatched = self
+                            .dispatch((connector, instance), channel, (want, caller_request.take()))
+                            .await?;
                         // Once the commit is applied here, the bodies can be read and the next caller sees
                         // what is left.
-                        self.wait_for_own(handed.index).await?;
-                        if !handed.exchanged.handed.is_empty() {
-                            return Ok(Some(handed));
+                        self.wait_for_commit(dispatched.index).await?;
+                        if !dispatched.exchanged.handed.is_empty() {
+                            return Ok(Some(dispatched));
                         }
-                        asked.empty_at = handed.index.max(head.head_index);
-                        asked.again_ms = handed.exchanged.again_ms;
-                        pause_of(&head, &asked).unwrap_or(AGAIN_MIN)
+                        last.empty_at = dispatched.index.max(head.head_index);
+                        last.again_ms = dispatched.exchanged.again_ms;
+                        dispatch_delay(&head, &last).unwrap_or(RECHECK_MIN)
                     }
                     Some(pause) => pause,
                 }
             };
             let wake = Instant::now() + pause;
             tokio::select! {
-                _ = moved.changed() => {}
+                _ = changed.changed() => {}
                 () = tokio::time::sleep_until(until.map_or(wake, |until| until.min(wake)).into()) => {}
                 () = self.stop.cancelled() => return Ok(None),
             }
@@ -439,16 +441,16 @@ impl NodeBackend {
     }
 
     /// Sends a command that leases messages and submits no verdicts.
-    async fn exchange_own(
+    async fn dispatch(
         &self,
         (connector, instance): (&str, &str),
         channel: &str,
-        (take, named): (Take, Option<WriteRequest>),
-    ) -> Result<HandedOut, Failure> {
+        (take, caller_request): (Take, Option<WriteRequest>),
+    ) -> Result<Dispatched, Failure> {
         // A stream, or a pull that had to wait, has no request id to use and gets a new one for this call
         // only.
-        let (request_id, attempt, hash) = match named {
-            Some(named) => (named.request_id, named.attempt, named.hash),
+        let (request_id, attempt, hash) = match caller_request {
+            Some(caller_request) => (caller_request.request_id, caller_request.attempt, caller_request.hash),
             None => (Uuid::now_v7(), 1, [0; 32]),
         };
         let call = Call {
@@ -459,14 +461,14 @@ impl NodeBackend {
             hash,
             target: EntityRef { kind: Kind::Channel, id: channel.to_owned() },
             command: AnyCommand::Channel(Command::Exchange { verdicts: Vec::<Verdict>::new(), take }),
-            deadline: Instant::now() + HAND_OUT_WITHIN,
+            deadline: Instant::now() + DISPATCH_TIMEOUT,
             trace: String::new(),
         };
         match self.gateway.call(call).await {
             CallResult::Done { reply: AnyReply::Channel(Reply::Exchanged(exchanged)), index } => {
-                Ok(HandedOut { exchanged: *exchanged, index })
+                Ok(Dispatched { exchanged: *exchanged, index })
             }
-            CallResult::Done { .. } => Err(crate::backend::wrong_reply()),
+            CallResult::Done { .. } => Err(crate::backend::unexpected_reply()),
             CallResult::Refused(refusal) => Err(Failure::Refused(refusal)),
             CallResult::NotApplied { reason, retry_after_ms } => {
                 let pause = Duration::from_millis(retry_after_ms);
@@ -484,61 +486,61 @@ impl NodeBackend {
         &self,
         connector: &str,
         channel: &str,
-        deliveries: Vec<Delivered>,
+        deliveries: Vec<DeliveryRef>,
     ) -> Result<Vec<String>, Failure> {
         if deliveries.is_empty() {
             return Ok(Vec::new());
         }
         let (channel, connector) = (channel.to_owned(), connector.to_owned());
-        match self.ask_leader(Ask::Acknowledge { channel, connector, deliveries }).await? {
-            LeaderAnswer::Acknowledged(reasons) => Ok(reasons),
-            _ => Err(crate::backend::wrong_reply()),
+        match self.query_leader(LeaderRequest::Acknowledge { channel, connector, deliveries }).await? {
+            LeaderResponse::Acknowledged(reasons) => Ok(reasons),
+            _ => Err(crate::backend::unexpected_reply()),
         }
     }
 
     /// Sends a request about leases or sessions to the leader.
-    pub async fn ask_leader(&self, ask: Ask) -> Result<LeaderAnswer, Failure> {
-        let told = self.traffic.keeper.ask(ask, Instant::now() + ASK_WITHIN).await;
-        told.ok_or_else(|| {
+    pub async fn query_leader(&self, request: LeaderRequest) -> Result<LeaderResponse, Failure> {
+        let response = self.traffic.tracker.request(request, Instant::now() + LEADER_TIMEOUT).await;
+        response.ok_or_else(|| {
             Failure::not_applied("NO_LEADER", Duration::from_millis(200), "nobody keeps leases at the moment")
         })
     }
 
     /// Reports to the leader which deliveries a reattaching process still holds. Its other deliveries return
     /// to the channel.
-    pub async fn resume(&self, connector: &str, channel: &str, instance: &str, holds: Vec<Delivered>) {
+    pub async fn resume(&self, connector: &str, channel: &str, instance: &str, holds: Vec<DeliveryRef>) {
         let (channel, connector, instance) = (channel.into(), connector.into(), instance.into());
         // If this report is lost, the leases of the missing deliveries expire on their own.
-        let _told = self.ask_leader(Ask::Resumed { channel, connector, instance, holds }).await;
+        let _told = self.query_leader(LeaderRequest::Resumed { channel, connector, instance, holds }).await;
     }
 
     /// Reports to the leader that the connection to the holder of these deliveries is lost. `gone` means that
     /// the holder will not return for them.
-    pub async fn give_back(&self, connector: &str, channel: &str, deliveries: Vec<Delivered>, gone: bool) {
+    pub async fn release(&self, connector: &str, channel: &str, deliveries: Vec<DeliveryRef>, gone: bool) {
         if deliveries.is_empty() {
             return;
         }
         let (channel, connector) = (channel.to_owned(), connector.to_owned());
         // If this report is lost, the leases expire on their own.
-        let _told = self.ask_leader(Ask::Lost { channel, connector, deliveries, gone }).await;
+        let _told = self.query_leader(LeaderRequest::Lost { channel, connector, deliveries, gone }).await;
     }
 }
 
 /// Returns the time to wait before the next dispatch attempt, or `None` to try now.
-fn pause_of(head: &ChannelHead, asked: &LastHandOut) -> Option<Duration> {
+fn dispatch_delay(head: &ChannelHead, last: &LastDispatch) -> Option<Duration> {
     let now = now_ms();
     let until = |at: i64| {
         let left = u64::try_from(at.saturating_sub(now)).unwrap_or(0);
-        Duration::from_millis(left).clamp(AGAIN_MIN, LOOK_AFTER)
+        Duration::from_millis(left).clamp(RECHECK_MIN, RECHECK_MAX)
     };
-    match head.worth_asking(now) {
-        Worth::Moved => Some(LOOK_AFTER),
-        Worth::At(at) => Some(until(at)),
-        Worth::Now if head.head_index > asked.empty_at => None,
-        Worth::Now => match asked.again_ms {
+    match head.poll_hint(now) {
+        PollHint::OnChange => Some(RECHECK_MAX),
+        PollHint::At(at) => Some(until(at)),
+        PollHint::Now if head.head_index > last.empty_at => None,
+        PollHint::Now => match last.again_ms {
             Some(at) if at <= now => None,
             Some(at) => Some(until(at)),
-            None => Some(LOOK_AFTER),
+            None => Some(RECHECK_MAX),
         },
     }
 }
@@ -546,17 +548,20 @@ fn pause_of(head: &ChannelHead, asked: &LastHandOut) -> Option<Duration> {
 impl Backend {
     /// Reads a channel's head from this node's store.
     pub fn channel_head(&self, code: &str) -> Result<Option<ChannelHead>, Failure> {
-        self.query.snapshot().and_then(|view| view.channel_head(code)).map_err(|error| self.unreadable(error))
+        self.query
+            .snapshot()
+            .and_then(|view| view.channel_head(code))
+            .map_err(|error| self.storage_failure(error))
     }
 
     /// Waits until this node has applied the commit at `index`.
-    pub async fn wait_for_own(&self, index: u64) -> Result<(), Failure> {
+    pub async fn wait_for_commit(&self, index: u64) -> Result<(), Failure> {
         // An office server applies a commit before it answers.
         let Platform::Node(member) = &self.platform else { return Ok(()) };
         if member.cluster.applied_index() >= index {
             return Ok(());
         }
-        let waited = member.cluster.wait_applied(index, Instant::now() + HAND_OUT_WITHIN).await;
+        let waited = member.cluster.wait_applied(index, Instant::now() + DISPATCH_TIMEOUT).await;
         waited.map(|_| ()).map_err(|error| {
             Failure::not_applied("NODE_BEHIND", Duration::from_millis(500), error.to_string())
         })
@@ -565,7 +570,7 @@ impl Backend {
     /// Reads a body and verifies its hash. Returns `None` if the body is not stored here.
     pub fn body_bytes(&self, body: &BodyRef) -> Result<Option<Bytes>, Failure> {
         let read = self.query.snapshot().and_then(|view| view.body(body));
-        read.map_err(|error| self.unreadable(error))
+        read.map_err(|error| self.storage_failure(error))
     }
 }
 
@@ -584,26 +589,26 @@ mod tests {
 
     #[test]
     fn a_channel_is_asked_only_when_it_is_worth_it() {
-        let never = LastHandOut::default();
-        assert_eq!(pause_of(&head(1, 0, 7), &never), None);
-        assert_eq!(pause_of(&head(0, 0, 7), &never), Some(LOOK_AFTER), "nothing waits");
-        assert_eq!(pause_of(&head(3, 3, 7), &never), Some(LOOK_AFTER), "all of it is out");
-        assert_eq!(pause_of(&head(9, 4, 7), &never), Some(LOOK_AFTER), "no slot is free");
-        let empty = LastHandOut { empty_at: 7, again_ms: None };
-        assert_eq!(pause_of(&head(1, 0, 7), &empty), Some(LOOK_AFTER), "asked in vain since it moved");
-        assert_eq!(pause_of(&head(1, 0, 8), &empty), None, "it moved");
-        let later = LastHandOut { empty_at: 7, again_ms: Some(now_ms() + 3_000) };
-        let pause = pause_of(&head(1, 0, 7), &later).expect("a pause");
+        let never = LastDispatch::default();
+        assert_eq!(dispatch_delay(&head(1, 0, 7), &never), None);
+        assert_eq!(dispatch_delay(&head(0, 0, 7), &never), Some(RECHECK_MAX), "nothing waits");
+        assert_eq!(dispatch_delay(&head(3, 3, 7), &never), Some(RECHECK_MAX), "all of it is out");
+        assert_eq!(dispatch_delay(&head(9, 4, 7), &never), Some(RECHECK_MAX), "no slot is free");
+        let empty = LastDispatch { empty_at: 7, again_ms: None };
+        assert_eq!(dispatch_delay(&head(1, 0, 7), &empty), Some(RECHECK_MAX), "asked in vain since it moved");
+        assert_eq!(dispatch_delay(&head(1, 0, 8), &empty), None, "it moved");
+        let later = LastDispatch { empty_at: 7, again_ms: Some(now_ms() + 3_000) };
+        let pause = dispatch_delay(&head(1, 0, 7), &later).expect("a pause");
         assert!(pause > Duration::from_secs(2) && pause <= Duration::from_secs(3), "{pause:?}");
-        let due = LastHandOut { empty_at: 7, again_ms: Some(now_ms() - 1) };
-        assert_eq!(pause_of(&head(1, 0, 7), &due), None, "its time has come");
+        let due = LastDispatch { empty_at: 7, again_ms: Some(now_ms() - 1) };
+        assert_eq!(dispatch_delay(&head(1, 0, 7), &due), None, "its time has come");
     }
 
     #[test]
     fn one_certificate_has_so_many_streams_and_attaches_so_often() {
-        let mut guard = Guard::new();
+        let mut guard = ConnectorLimits::new();
         let (begin, mut streams) = (Instant::now(), Vec::new());
-        for n in 0..u32::try_from(STREAMS_OF_ONE_MAX).expect("small") {
+        for n in 0..u32::try_from(CONNECTOR_STREAMS_MAX).expect("small") {
             streams.push(guard.attach(begin + ATTACH_WINDOW * n).expect("one of so many"));
         }
         let later = begin + ATTACH_WINDOW * 100;

@@ -6,9 +6,9 @@ pub(crate) mod deferred;
 pub mod dispatch;
 pub(crate) mod streams;
 
-use self::dispatch::HandedOut;
+use self::dispatch::Dispatched;
 use crate::{
-    backend::{WriteRequest, wrong_reply},
+    backend::{WriteRequest, unexpected_reply},
     failure::Failure,
     features::channels,
     middleware::CallContext,
@@ -16,7 +16,7 @@ use crate::{
     rpc::Routes,
 };
 use okno_domain::{
-    channel::{Command, Exchanged, MessageState, Outgoing, Reply, Said, Take, Token, Verdict},
+    channel::{Command, Exchanged, MessageState, Outgoing, Reply, Take, Token, Verdict, VerdictKind},
     exchange::BodyRef,
     level,
     number::CaseNumber,
@@ -26,7 +26,7 @@ use okno_domain::{
 use okno_proto::v1::{self};
 use okno_runtime::{
     CaseFilter,
-    channels::{Ask, Delivered, LeaderAnswer},
+    channels::{DeliveryRef, LeaderRequest, LeaderResponse},
 };
 use std::{
     sync::Arc,
@@ -36,7 +36,7 @@ use std::{
 /// The maximum time that a pull waits for messages.
 const PULL_WAIT_MAX: Duration = Duration::from_secs(30);
 /// The part of the caller's deadline that a waiting pull reserves for the dispatch itself.
-const PULL_LEAD: Duration = Duration::from_millis(500);
+const DISPATCH_RESERVE: Duration = Duration::from_millis(500);
 
 impl NodeBackend {
     /// Returns the calling connector's id and a permit for one concurrent call. Every unary call of a
@@ -46,7 +46,7 @@ impl NodeBackend {
         context: &CallContext,
     ) -> Result<(String, tokio::sync::OwnedSemaphorePermit), Failure> {
         let connector = context.caller().id.to_string();
-        let permit = self.traffic.call_of(&connector)?;
+        let permit = self.traffic.call_permit(&connector)?;
         Ok((connector, permit))
     }
 
@@ -57,18 +57,21 @@ impl NodeBackend {
         request: WriteRequest,
         channel: &str,
         (verdicts, take): (Vec<Verdict>, Take),
-    ) -> Result<(HandedOut, Option<v1::WriteMeta>), Failure> {
+    ) -> Result<(Dispatched, Option<v1::WriteMeta>), Failure> {
         let target = channels::convert::channel_ref(channel)?;
-        if verdicts.iter().any(|verdict| matches!(verdict.said, Said::Await | Said::Postpone(_))) {
-            self.needs_level(context, level::STATE).await?;
+        if verdicts
+            .iter()
+            .any(|verdict| matches!(verdict.said, VerdictKind::Await | VerdictKind::Postpone(_)))
+        {
+            self.require_level(context, level::STATE).await?;
         }
         let command = AnyCommand::Channel(Command::Exchange { verdicts, take });
         match self.command(context, request, target, command).await? {
             (AnyReply::Channel(Reply::Exchanged(exchanged)), meta) => {
                 let index = meta.as_ref().map_or(0, |meta| meta.applied_index);
-                Ok((HandedOut { exchanged: *exchanged, index }, meta))
+                Ok((Dispatched { exchanged: *exchanged, index }, meta))
             }
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 
@@ -78,13 +81,13 @@ impl NodeBackend {
         &self,
         connector: &str,
         channel: &str,
-        handed: &HandedOut,
+        dispatched: &Dispatched,
     ) -> Result<Vec<(Arc<Outgoing>, Token, v1::Delivery)>, Failure> {
-        let Exchanged { handed: messages, ack_ms, work_ms, .. } = &handed.exchanged;
+        let Exchanged { handed: messages, ack_ms, work_ms, .. } = &dispatched.exchanged;
         if messages.is_empty() {
             return Ok(Vec::new());
         }
-        self.wait_for_own(handed.index).await?;
+        self.wait_for_commit(dispatched.index).await?;
         let mut deliveries = Vec::with_capacity(messages.len());
         let mut unreadable = Vec::new();
         for message in messages {
@@ -97,28 +100,28 @@ impl NodeBackend {
                 }
                 Ok(None) | Err(_) => {
                     tracing::error!(channel, message = message.id, "a body to be sent is not there");
-                    unreadable.push(Delivered { id: message.id.clone(), token });
+                    unreadable.push(DeliveryRef { id: message.id.clone(), token });
                 }
             }
         }
-        self.give_back(connector, channel, unreadable, false).await;
+        self.release(connector, channel, unreadable, false).await;
         Ok(deliveries)
     }
 
     /// Builds the response of a unary call from its verdict results and dispatched messages.
-    async fn settled(
+    async fn settle_response(
         &self,
         connector: &str,
         channel: &str,
-        handed: HandedOut,
+        dispatched: Dispatched,
         meta: Option<v1::WriteMeta>,
     ) -> Result<v1::SettleMessagesResponse, Failure> {
-        let deliveries = self.deliveries(connector, channel, &handed).await?;
+        let deliveries = self.deliveries(connector, channel, &dispatched).await?;
         let head = self.channel_head(channel)?;
         Ok(v1::SettleMessagesResponse {
-            results: handed.exchanged.results.into_iter().map(channels::convert::result).collect(),
+            results: dispatched.exchanged.results.into_iter().map(channels::convert::result).collect(),
             deliveries: deliveries.into_iter().map(|(_, _, delivery)| delivery).collect(),
-            state: head.map(|head| channels::convert::state(&head, handed.exchanged.again_ms)),
+            state: head.map(|head| channels::convert::state(&head, dispatched.exchanged.again_ms)),
             meta,
         })
     }
@@ -151,23 +154,27 @@ async fn pull_messages(
     request.workstation.clone_from(&instance);
     let take = channels::convert::take_from(message.messages.max(1), message.bytes)?;
     let channel = message.channel;
-    if backend.own_channel(&channel, &connector).is_err() {
+    if backend.connector_channel(&channel, &connector).is_err() {
         // A channel installed a moment ago may not have been applied here yet. After this read barrier, a
         // refusal is reliable.
-        backend.read_point(&context, None).await?;
+        backend.read_barrier(&context, None).await?;
     }
     let wait = Duration::from_millis(message.wait_ms.into()).min(PULL_WAIT_MAX);
-    let latest = context.deadline.checked_sub(PULL_LEAD).unwrap_or(context.deadline);
+    let latest = context.deadline.checked_sub(DISPATCH_RESERVE).unwrap_or(context.deadline);
     let until = (Instant::now() + wait).min(latest);
     let named = (Some(request), Some(until));
-    let Some(handed) = backend.take((&connector, &instance), &channel, || take, named).await? else {
-        let head = backend.own_channel(&channel, &connector)?;
+    let Some(dispatched) = backend.take((&connector, &instance), &channel, || take, named).await? else {
+        let head = backend.connector_channel(&channel, &connector)?;
         let state = Some(channels::convert::state(&head, None));
         return Ok(v1::PullMessagesResponse { deliveries: Vec::new(), state, meta: None });
     };
-    let meta = backend.write_meta(handed.index);
-    let answer = backend.settled(&connector, &channel, handed, meta).await?;
-    Ok(v1::PullMessagesResponse { deliveries: answer.deliveries, state: answer.state, meta: answer.meta })
+    let meta = backend.write_meta(dispatched.index);
+    let response = backend.settle_response(&connector, &channel, dispatched, meta).await?;
+    Ok(v1::PullMessagesResponse {
+        deliveries: response.deliveries,
+        state: response.state,
+        meta: response.meta,
+    })
 }
 
 async fn acknowledge_messages(
@@ -199,8 +206,8 @@ async fn settle_messages(
     request.workstation = channels::convert::instance_from(&message.instance)?;
     let take = channels::convert::take_from(message.take_messages, message.take_bytes)?;
     let verdicts = channels::convert::verdicts_from(message.verdicts)?;
-    let (handed, meta) = backend.exchange(&context, request, &message.channel, (verdicts, take)).await?;
-    backend.settled(&connector, &message.channel, handed, meta).await
+    let (dispatched, meta) = backend.exchange(&context, request, &message.channel, (verdicts, take)).await?;
+    backend.settle_response(&connector, &message.channel, dispatched, meta).await
 }
 
 async fn bring_letters(
@@ -212,7 +219,7 @@ async fn bring_letters(
     let meta = message.meta.take();
     let request = WriteRequest::of(&context, meta, &message)?;
     let target = channels::convert::channel_ref(&message.channel)?;
-    let letters = channels::convert::letters_from(message.letters)?;
+    let letters = channels::convert::inbound_from(message.letters)?;
     let command = AnyCommand::Channel(Command::Receive { letters });
     match backend.command(&context, request, target, command).await? {
         (AnyReply::Channel(Reply::Received { results }), meta) => {
@@ -224,7 +231,7 @@ async fn bring_letters(
             });
             Ok(v1::BringLettersResponse { results: results.collect(), meta })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -244,13 +251,14 @@ async fn find_case_by_number(
 ) -> Result<v1::FindCaseByNumberResponse, Failure> {
     let (connector, _permit) = backend.connector_call(&context)?;
     channels::convert::channel_ref(&message.channel)?;
-    backend.read_point(&context, None).await?;
-    backend.own_channel(&message.channel, &connector)?;
+    backend.read_barrier(&context, None).await?;
+    backend.connector_channel(&message.channel, &connector)?;
     context.audit.access_granted();
     let mut case_id = String::new();
     if let Ok(number) = message.number.parse::<CaseNumber>() {
         backend.record_read(&context, &format!("number {number}"))?;
-        let found = backend.long_read(|| backend.query.list_cases(&CaseFilter::Number(number), None, 1))?;
+        let found =
+            backend.blocking_read(|| backend.query.list_cases(&CaseFilter::Number(number), None, 1))?;
         case_id.extend(found.cases.first().map(|case| case.value.id().to_string()));
     } else {
         context.audit.nothing_disclosed()?;
@@ -273,21 +281,21 @@ async fn fetch_body(
         reason.clone_into(&mut refusal.reason);
         Failure::Refused(refusal)
     };
-    let ask = Ask::Holds { channel: message.channel.clone(), connector, delivery };
-    let sequence = match backend.ask_leader(ask).await? {
-        LeaderAnswer::Holds(Ok(sequence)) => sequence,
-        LeaderAnswer::Holds(Err(reason)) => return Err(refused(&reason)),
-        _ => return Err(wrong_reply()),
+    let query = LeaderRequest::Holds { channel: message.channel.clone(), connector, delivery };
+    let sequence = match backend.query_leader(query).await? {
+        LeaderResponse::Holds(Ok(sequence)) => sequence,
+        LeaderResponse::Holds(Err(reason)) => return Err(refused(&reason)),
+        _ => return Err(unexpected_reply()),
     };
     // This node may lag behind the leader that confirmed the lease.
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     let held = backend
         .query
         .snapshot()
         .and_then(|view| view.channel_message(&message.channel, sequence))
-        .map_err(|error| backend.unreadable(error))?
+        .map_err(|error| backend.storage_failure(error))?
         .ok_or_else(|| refused(DELIVERY_LOST.code))?;
-    if !names(&held, &wanted) {
+    if !references_body(&held, &wanted) {
         return Err(Failure::field(
             "body",
             "такого тела у сообщения нет",
@@ -297,14 +305,14 @@ async fn fetch_body(
     context.audit.access_granted();
     backend.record_read(&context, &held.case)?;
     let body = backend.body_bytes(&wanted)?;
-    let body = body.ok_or_else(crate::features::exchanges::body_forgotten)?;
+    let body = body.ok_or_else(crate::features::exchanges::body_expired)?;
     Ok(v1::FetchBodyResponse { body })
 }
 
 /// Returns true if `body` belongs to the message or to a response to one of its sub-requests.
-fn names(message: &Outgoing, body: &BodyRef) -> bool {
+fn references_body(message: &Outgoing, body: &BodyRef) -> bool {
     let answers = message.subs.iter().filter_map(|sub| sub.answer.as_ref());
-    let others = answers.flat_map(|answer| answer.body.iter().chain(&answer.others));
+    let others = answers.flat_map(|response| response.body.iter().chain(&response.others));
     message.body == *body
         || message.outside.left.as_ref() == Some(body)
         || others.into_iter().any(|other| other == body)

@@ -2,13 +2,13 @@
 //! the connector sends acknowledgements and verdicts (results), and both sides send heartbeats.
 //!
 //! Invariants:
-//! - Open deliveries plus unused credit never exceed [`UNDER_WAY_MAX`], so a stream buffers a bounded number
+//! - Open deliveries plus unused credit never exceed [`IN_FLIGHT_MAX`], so a stream buffers a bounded number
 //!   of bodies however slowly its client reads.
 //! - A client that reads nothing or sends nothing for three heartbeats is considered lost. Its unacknowledged
 //!   deliveries are dispatched again at once, and it keeps the acknowledged ones until their leases expire.
 //! - After the client's goodbye, the stream leases no more messages, and it ends when no delivery is open.
 
-use super::dispatch::{HandedOut, SessionSlot, now_ms};
+use super::dispatch::{Dispatched, SessionSlot, now_ms};
 use crate::{
     backend::WriteRequest,
     failure::{Failure, Language},
@@ -27,7 +27,7 @@ use okno_domain::{
 use okno_proto::v1::{
     self, attach_connector_request::Message as Up, attach_connector_response::Message as Down,
 };
-use okno_runtime::channels::Delivered;
+use okno_runtime::channels::DeliveryRef;
 use std::{
     collections::BTreeMap,
     pin::Pin,
@@ -42,23 +42,23 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
 /// The maximum of open deliveries plus unused credit on one stream. With the largest bodies this is 4 MiB.
-const UNDER_WAY_MAX: u32 = 64;
+const IN_FLIGHT_MAX: u32 = 64;
 /// The maximum number of responses queued for the client: one per delivery, and a few others.
-const QUEUE_MAX: usize = UNDER_WAY_MAX as usize + 16;
+const QUEUE_MAX: usize = IN_FLIGHT_MAX as usize + 16;
 /// The maximum number of verdict and acknowledgement calls in progress on one stream. Further ones stay
 /// unread in the connection.
 const ACTIONS_MAX: usize = 8;
 /// The time limit for the client's hello message.
-const HELLO_WITHIN: Duration = Duration::from_secs(5);
+const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval at which a stream checks the state of its deliveries.
-const LOOK_EVERY: Duration = Duration::from_millis(250);
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// The minimum interval between channel state messages, which tell the client why it receives nothing.
-const STATE_EVERY: Duration = Duration::from_secs(1);
+const STATE_INTERVAL: Duration = Duration::from_secs(1);
 /// The delay before a dispatch is retried after a transient failure.
-const TAKE_AGAIN: Duration = Duration::from_millis(300);
+const RETRY_DELAY: Duration = Duration::from_millis(300);
 
 /// The maximum wait for a dispatch that was in progress when its stream ended.
-const RETURN_WITHIN: Duration = Duration::from_secs(12);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(12);
 
 pub type DownStream = Pin<Box<dyn Stream<Item = Result<v1::AttachConnectorResponse, Status>> + Send>>;
 
@@ -69,22 +69,22 @@ pub async fn attach(
     mut up: Streaming<v1::AttachConnectorRequest>,
 ) -> Result<DownStream, Failure> {
     let connector = context.caller().id.to_string();
-    let own = backend.traffic.attach_of(&connector)?;
+    let own = backend.traffic.stream_permit(&connector)?;
     let permit = backend.traffic.streams.clone().try_acquire_owned();
     let permit = permit.map_err(|_| Failure::exhausted("CONNECTORS_FULL", "too many attached connectors"))?;
-    let hello = hello_of(&mut up).await?;
+    let hello = read_hello(&mut up).await?;
     channels::convert::channel_ref(&hello.channel)?;
     let instance = channels::convert::instance_from(&hello.instance)?;
     // A channel installed a moment ago may not have been applied here yet.
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     let head = backend
-        .own_channel(&hello.channel, &connector)
+        .connector_channel(&hello.channel, &connector)
         .inspect_err(|failure| backend.record_denial(&context, failure.reason()))?;
     if let Some(holds) = hello.holds {
         let holds = channels::convert::delivered_from(holds.deliveries)?;
         backend.resume(&connector, &hello.channel, &instance, holds).await;
     }
-    let place = backend.traffic.attach(
+    let slot = backend.traffic.attach(
         &hello.channel,
         &connector,
         &instance,
@@ -92,19 +92,19 @@ pub async fn attach(
     );
     let (down, received) = mpsc::channel(QUEUE_MAX);
     let session = Session {
-        patience: backend.traffic.heartbeat * 3,
+        idle_timeout: backend.traffic.heartbeat * 3,
         language: context.language,
         context,
         connector,
         channel: hello.channel,
         instance,
-        place,
+        slot,
         down,
         credit: Arc::default(),
         credit_bytes: Arc::default(),
         held: BTreeMap::new(),
         goodbye: false,
-        said: None,
+        last_state: None,
         backend,
         _permits: (permit, own),
     };
@@ -120,8 +120,8 @@ pub async fn attach(
     Ok(Box::pin(ReceiverStream::new(received)))
 }
 
-async fn hello_of(up: &mut Streaming<v1::AttachConnectorRequest>) -> Result<v1::ConnectorHello, Failure> {
-    match tokio::time::timeout(HELLO_WITHIN, up.message()).await {
+async fn read_hello(up: &mut Streaming<v1::AttachConnectorRequest>) -> Result<v1::ConnectorHello, Failure> {
+    match tokio::time::timeout(HELLO_TIMEOUT, up.message()).await {
         Ok(Ok(Some(v1::AttachConnectorRequest { message: Some(Up::Hello(hello)) }))) => Ok(hello),
         _ => Err(Failure::field(
             "hello",
@@ -136,13 +136,13 @@ struct OpenDelivery {
     message: Arc<Outgoing>,
     token: Token,
     acknowledged: bool,
-    told_withdrawn: bool,
+    withdrawal_sent: bool,
 }
 
 /// The context of a verdict submission that is in progress.
 struct Settling {
     /// The message id, if the submission has exactly one verdict.
-    alone: Option<String>,
+    single: Option<String>,
     /// The ids of the messages whose deliveries these verdicts end.
     ending: Vec<String>,
     /// The number of new messages that the client requested with the verdicts.
@@ -150,16 +150,16 @@ struct Settling {
 }
 
 /// The outcome of a call that the stream made on its client's behalf.
-enum Done {
-    Acknowledged(Vec<Delivered>, Result<Vec<String>, Failure>),
-    Settled(Settling, Result<(HandedOut, Option<v1::WriteMeta>), Failure>),
+enum ActionResult {
+    Acknowledged(Vec<DeliveryRef>, Result<Vec<String>, Failure>),
+    Settled(Settling, Result<(Dispatched, Option<v1::WriteMeta>), Failure>),
 }
 
 /// The reason why a stream ends.
 enum End {
     /// The client has disconnected or finished, so no error is sent.
-    Quiet,
-    Told(Failure),
+    Closed,
+    Failed(Failure),
 }
 
 struct Session {
@@ -169,10 +169,10 @@ struct Session {
     connector: String,
     channel: String,
     instance: String,
-    place: SessionSlot,
+    slot: SessionSlot,
     down: mpsc::Sender<Result<v1::AttachConnectorResponse, Status>>,
     /// The maximum time that the client may be silent, or may leave a response unread.
-    patience: Duration,
+    idle_timeout: Duration,
     /// The number of messages that the client has room for. It and `credit_bytes`, the size limit of one
     /// dispatch, are read when this stream's turn comes.
     credit: Arc<AtomicU32>,
@@ -181,76 +181,76 @@ struct Session {
     held: BTreeMap<String, OpenDelivery>,
     goodbye: bool,
     /// The channel state that was last sent to the client.
-    said: Option<v1::ChannelState>,
+    last_state: Option<v1::ChannelState>,
     /// The permits that count this stream against the node's limit and the certificate's limit.
     _permits: (OwnedSemaphorePermit, OwnedSemaphorePermit),
 }
 
-type Taking = BoxFuture<'static, Result<Option<HandedOut>, Failure>>;
-type Action = BoxFuture<'static, Done>;
+type PendingDispatch = BoxFuture<'static, Result<Option<Dispatched>, Failure>>;
+type Action = BoxFuture<'static, ActionResult>;
 
 impl Session {
     async fn run(mut self, up: Streaming<v1::AttachConnectorRequest>, welcome: Down) {
-        let mut taking = None;
+        let mut pending = None;
         let end = match self.send(welcome).await {
-            Ok(()) => self.serve(up, &mut taking).await,
+            Ok(()) => self.serve(up, &mut pending).await,
             Err(end) => end,
         };
         // Stops leasing. Messages from a dispatch in progress are returned as soon as its result is known.
         self.credit.store(0, Ordering::Relaxed);
-        if let Some(taking) = taking {
-            tokio::spawn(return_taken(
+        if let Some(pending) = pending {
+            tokio::spawn(release_dispatched(
                 self.backend.clone(),
                 self.connector.clone(),
                 self.channel.clone(),
-                taking,
+                pending,
             ));
         }
         // Collects the deliveries to return: the unacknowledged ones, or all of them after a goodbye.
-        let left: Vec<Delivered> = self
+        let left: Vec<DeliveryRef> = self
             .held
             .values()
             .filter(|held| self.goodbye || !held.acknowledged)
-            .map(|held| Delivered { id: held.message.id.clone(), token: held.token })
+            .map(|held| DeliveryRef { id: held.message.id.clone(), token: held.token })
             .collect();
-        if let End::Told(failure) = &end {
+        if let End::Failed(failure) = &end {
             let status = Err(failure.status(self.language));
             // The client may already have disconnected.
             let _gone = self.down.send_timeout(status, Duration::from_secs(1)).await;
         }
-        self.backend.give_back(&self.connector, &self.channel, left, self.goodbye).await;
+        self.backend.release(&self.connector, &self.channel, left, self.goodbye).await;
     }
 
     async fn serve(
         &mut self,
         mut up: Streaming<v1::AttachConnectorRequest>,
-        taking: &mut Option<Taking>,
+        pending: &mut Option<PendingDispatch>,
     ) -> End {
-        let mut look = tokio::time::interval(LOOK_EVERY);
+        let mut look = tokio::time::interval(POLL_INTERVAL);
         look.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut actions: FuturesUnordered<Action> = FuturesUnordered::new();
         let mut heard = Instant::now();
-        let mut told_state = Instant::now();
+        let mut state_sent_at = Instant::now();
         loop {
-            if taking.is_none() && !self.goodbye && self.room() > 0 {
-                *taking = Some(self.begin_taking());
+            if pending.is_none() && !self.goodbye && self.room() > 0 {
+                *pending = Some(self.start_dispatch());
             }
-            let replaced = self.place.replaced.clone();
+            let replaced = self.slot.replaced.clone();
             let stop = self.backend.stop.clone();
             let turn = tokio::select! {
-                () = replaced.cancelled() => return End::Told(replaced_by_newer()),
-                () = stop.cancelled() => return End::Told(stopping()),
+                () = replaced.cancelled() => return End::Failed(replaced_by_newer()),
+                () = stop.cancelled() => return End::Failed(stopping()),
                 message = up.message(), if actions.len() < ACTIONS_MAX => {
                     let Some(message) = message.ok().flatten().and_then(|request| request.message) else {
-                        return End::Quiet;
+                        return End::Closed;
                     };
                     heard = Instant::now();
-                    self.place.shown.heard_ms.store(now_ms(), Ordering::Relaxed);
+                    self.slot.stats.heard_ms.store(now_ms(), Ordering::Relaxed);
                     self.on_message(message, &mut actions).await
                 }
-                taken = taken_of(taking) => {
-                    *taking = None;
-                    self.on_taken(taken).await
+                taken = wait_for_dispatch(pending) => {
+                    *pending = None;
+                    self.on_dispatched(taken).await
                 }
                 Some(done) = actions.next() => self.on_done(done).await,
                 _ = look.tick() => {
@@ -258,38 +258,38 @@ impl Session {
                         // The client's silence does not count while this node is not reading from it.
                         heard = Instant::now();
                     }
-                    if heard.elapsed() > self.patience {
-                        return End::Told(silent());
+                    if heard.elapsed() > self.idle_timeout {
+                        return End::Failed(silent());
                     }
-                    let tell = told_state.elapsed() >= STATE_EVERY;
+                    let tell = state_sent_at.elapsed() >= STATE_INTERVAL;
                     if tell {
-                        told_state = Instant::now();
+                        state_sent_at = Instant::now();
                     }
-                    self.look(tell).await
+                    self.poll(tell).await
                 }
             };
             if let Err(end) = turn {
                 return end;
             }
-            self.show();
+            self.update_stats();
             if self.goodbye && self.held.is_empty() && actions.is_empty() {
-                return End::Quiet;
+                return End::Closed;
             }
         }
     }
 
     /// Returns the number of messages that may be sent now.
     fn room(&self) -> u32 {
-        let under_way = u32::try_from(self.held.len()).unwrap_or(u32::MAX);
-        self.credit.load(Ordering::Relaxed).min(UNDER_WAY_MAX.saturating_sub(under_way))
+        let in_flight = u32::try_from(self.held.len()).unwrap_or(u32::MAX);
+        self.credit.load(Ordering::Relaxed).min(IN_FLIGHT_MAX.saturating_sub(in_flight))
     }
 
-    fn begin_taking(&self) -> Taking {
+    fn start_dispatch(&self) -> PendingDispatch {
         let (backend, connector, channel) =
             (self.backend.clone(), self.connector.clone(), self.channel.clone());
         let instance = self.instance.clone();
         let (credit, bytes) = (self.credit.clone(), self.credit_bytes.clone());
-        let most = UNDER_WAY_MAX.saturating_sub(u32::try_from(self.held.len()).unwrap_or(u32::MAX));
+        let most = IN_FLIGHT_MAX.saturating_sub(u32::try_from(self.held.len()).unwrap_or(u32::MAX));
         Box::pin(async move {
             let want = || Take {
                 messages: u16::try_from(credit.load(Ordering::Relaxed).min(most)).unwrap_or(u16::MAX),
@@ -298,7 +298,7 @@ impl Session {
             match backend.take((&connector, &instance), &channel, want, (None, None)).await {
                 // The leader is changing or a limit was reached. The stream stays open and retries.
                 Err(Failure::NotApplied { .. } | Failure::Unknown { .. }) => {
-                    tokio::time::sleep(TAKE_AGAIN).await;
+                    tokio::time::sleep(RETRY_DELAY).await;
                     Ok(None)
                 }
                 other => other,
@@ -306,15 +306,15 @@ impl Session {
         })
     }
 
-    async fn on_taken(&mut self, taken: Result<Option<HandedOut>, Failure>) -> Result<(), End> {
+    async fn on_dispatched(&mut self, taken: Result<Option<Dispatched>, Failure>) -> Result<(), End> {
         match taken {
-            Ok(Some(handed)) => {
-                let count = u32::try_from(handed.exchanged.handed.len()).unwrap_or(u32::MAX);
+            Ok(Some(dispatched)) => {
+                let count = u32::try_from(dispatched.exchanged.handed.len()).unwrap_or(u32::MAX);
                 self.spend(count);
-                self.deliver(&handed).await
+                self.deliver(&dispatched).await
             }
             Ok(None) => Ok(()),
-            Err(failure) => Err(End::Told(failure)),
+            Err(failure) => Err(End::Failed(failure)),
         }
     }
 
@@ -323,18 +323,18 @@ impl Session {
         self.credit.store(self.credit.load(Ordering::Relaxed).saturating_sub(count), Ordering::Relaxed);
     }
 
-    /// Adds credit, capped so that credit plus open deliveries stay within [`UNDER_WAY_MAX`].
+    /// Adds credit, capped so that credit plus open deliveries stay within [`IN_FLIGHT_MAX`].
     fn give_credit(&self, messages: u32) {
-        let most = UNDER_WAY_MAX.saturating_sub(u32::try_from(self.held.len()).unwrap_or(u32::MAX));
+        let most = IN_FLIGHT_MAX.saturating_sub(u32::try_from(self.held.len()).unwrap_or(u32::MAX));
         let credit = self.credit.load(Ordering::Relaxed).saturating_add(messages).min(most);
         self.credit.store(credit, Ordering::Relaxed);
     }
 
-    async fn deliver(&mut self, handed: &HandedOut) -> Result<(), End> {
-        let found = self.backend.deliveries(&self.connector, &self.channel, handed).await;
+    async fn deliver(&mut self, dispatched: &Dispatched) -> Result<(), End> {
+        let found = self.backend.deliveries(&self.connector, &self.channel, dispatched).await;
         let mut deliveries = Vec::new();
-        for (message, token, delivery) in found.map_err(End::Told)? {
-            let held = OpenDelivery { message, token, acknowledged: false, told_withdrawn: false };
+        for (message, token, delivery) in found.map_err(End::Failed)? {
+            let held = OpenDelivery { message, token, acknowledged: false, withdrawal_sent: false };
             self.held.insert(held.message.id.clone(), held);
             deliveries.push(delivery);
         }
@@ -350,7 +350,7 @@ impl Session {
         match message {
             Up::Hello(_) => {
                 let again = Failure::field("hello", "только первым сообщением", "expected once, first");
-                return Err(End::Told(again));
+                return Err(End::Failed(again));
             }
             Up::Credit(credit) => {
                 let bytes = if credit.bytes == 0 { channels::convert::TAKE_BYTES_MAX } else { credit.bytes };
@@ -361,15 +361,15 @@ impl Session {
             }
             Up::Heartbeat(beat) => self.send(Down::Heartbeat(beat)).await?,
             Up::Acknowledgement(names) => {
-                let deliveries = channels::convert::delivered_from(names.deliveries).map_err(End::Told)?;
+                let deliveries = channels::convert::delivered_from(names.deliveries).map_err(End::Failed)?;
                 let (backend, connector, channel) =
                     (self.backend.clone(), self.connector.clone(), self.channel.clone());
                 actions.push(Box::pin(async move {
                     let heard = backend.acknowledge(&connector, &channel, deliveries.clone()).await;
-                    Done::Acknowledged(deliveries, heard)
+                    ActionResult::Acknowledged(deliveries, heard)
                 }));
             }
-            Up::Settle(settle) => actions.push(self.settle(settle).map_err(End::Told)?),
+            Up::Settle(settle) => actions.push(self.settle(settle).map_err(End::Failed)?),
             Up::Goodbye(_) => {
                 self.goodbye = true;
                 self.credit.store(0, Ordering::Relaxed);
@@ -391,9 +391,9 @@ impl Session {
         request.workstation.clone_from(&self.instance);
         let mut take = channels::convert::take_from(message.take_messages, message.take_bytes)?;
         let wanted = u32::from(take.messages);
-        let ending = message.verdicts.iter().filter(|verdict| ends(verdict));
+        let ending = message.verdicts.iter().filter(|verdict| ends_delivery(verdict));
         let ending: Vec<String> = ending.map(|verdict| verdict.message_id.clone()).collect();
-        let alone = match message.verdicts.as_slice() {
+        let single = match message.verdicts.as_slice() {
             [verdict] => Some(verdict.message_id.clone()),
             _ => None,
         };
@@ -401,9 +401,9 @@ impl Session {
         let gone = ending.iter().filter(|id| self.held.contains_key(*id)).count();
         // The subtraction saturates because a connector may name a message twice.
         let staying = self.held.len().saturating_sub(gone);
-        let spoken_for =
+        let reserved =
             u32::try_from(staying).unwrap_or(u32::MAX).saturating_add(self.credit.load(Ordering::Relaxed));
-        let most = UNDER_WAY_MAX.saturating_sub(spoken_for);
+        let most = IN_FLIGHT_MAX.saturating_sub(reserved);
         take.messages = take.messages.min(u16::try_from(most).unwrap_or(u16::MAX));
         if self.goodbye {
             take.messages = 0;
@@ -412,15 +412,15 @@ impl Session {
         let (backend, context, channel) = (self.backend.clone(), self.context.clone(), self.channel.clone());
         Ok(Box::pin(async move {
             // The call needs a new deadline, because that of the call that opened the stream has passed.
-            let context = CallContext { deadline: Instant::now() + SETTLE_WITHIN, ..context };
+            let context = CallContext { deadline: Instant::now() + SETTLE_TIMEOUT, ..context };
             let settled = backend.exchange(&context, request, &channel, (verdicts, take)).await;
-            Done::Settled(Settling { alone, ending, wanted }, settled)
+            ActionResult::Settled(Settling { single, ending, wanted }, settled)
         }))
     }
 
-    async fn on_done(&mut self, done: Done) -> Result<(), End> {
+    async fn on_done(&mut self, done: ActionResult) -> Result<(), End> {
         match done {
-            Done::Acknowledged(deliveries, Ok(reasons)) => {
+            ActionResult::Acknowledged(deliveries, Ok(reasons)) => {
                 for (delivered, reason) in deliveries.into_iter().zip(reasons) {
                     let held = self.held.get_mut(&delivered.id).filter(|held| held.token == delivered.token);
                     match (held, reason.as_str()) {
@@ -435,17 +435,18 @@ impl Session {
                 Ok(())
             }
             // No leader is tracking leases at the moment. The next leader grants a full lease.
-            Done::Acknowledged(_, Err(_)) => Ok(()),
-            Done::Settled(Settling { ending, wanted, .. }, Ok((handed, meta))) => {
-                let results = handed.exchanged.results.clone();
+            ActionResult::Acknowledged(_, Err(_)) => Ok(()),
+            ActionResult::Settled(Settling { ending, wanted, .. }, Ok((dispatched, meta))) => {
+                let results = dispatched.exchanged.results.clone();
                 for result in &results {
                     let gone = [DELIVERY_LOST.code, MESSAGE_UNKNOWN.code].contains(&result.reason.as_str());
                     if gone || (result.reason.is_empty() && ending.contains(&result.id)) {
                         self.held.remove(&result.id);
                     }
                 }
-                self.deliver(&handed).await?;
-                let short = wanted.saturating_sub(u32::try_from(handed.exchanged.handed.len()).unwrap_or(0));
+                self.deliver(&dispatched).await?;
+                let short =
+                    wanted.saturating_sub(u32::try_from(dispatched.exchanged.handed.len()).unwrap_or(0));
                 if !self.goodbye {
                     self.give_credit(short);
                 }
@@ -457,8 +458,8 @@ impl Session {
                 }))
                 .await
             }
-            Done::Settled(
-                Settling { alone: Some(message_id), wanted, .. },
+            ActionResult::Settled(
+                Settling { single: Some(message_id), wanted, .. },
                 Err(Failure::Refused(refusal)),
             ) => {
                 // The refusal of a single verdict, even a progress report, is sent as that verdict's result,
@@ -475,20 +476,23 @@ impl Session {
             }
             // A batch that is refused as a whole has no effect and ends the stream with the reason. After any
             // other failure, the client resends its verdicts with the same request id on a new stream.
-            Done::Settled(_, Err(failure)) => Err(End::Told(failure)),
+            ActionResult::Settled(_, Err(failure)) => Err(End::Failed(failure)),
         }
     }
 
-    /// Notifies the client of deliveries that have ended or were withdrawn. If `tell_state` is set and the
+    /// Notifies the client of deliveries that have ended or were withdrawn. If `send_state` is set and the
     /// client has room for messages, also sends the channel's state if it has changed.
-    async fn look(&mut self, tell_state: bool) -> Result<(), End> {
-        let view =
-            self.backend.query.snapshot().map_err(|error| End::Told(self.backend.unreadable(error)))?;
+    async fn poll(&mut self, send_state: bool) -> Result<(), End> {
+        let view = self
+            .backend
+            .query
+            .snapshot()
+            .map_err(|error| End::Failed(self.backend.storage_failure(error)))?;
         let mut over = Vec::new();
         for held in self.held.values_mut() {
             let now = view
                 .channel_message(&self.channel, held.message.sequence)
-                .map_err(|error| End::Told(self.backend.unreadable(error)))?;
+                .map_err(|error| End::Failed(self.backend.storage_failure(error)))?;
             let Some(now) = now else {
                 // The message has been settled, and by this connector, because nobody else had its token.
                 over.push((held.message.id.clone(), held.token, None));
@@ -496,9 +500,9 @@ impl Session {
             };
             let still = matches!(now.state, MessageState::Out { token, .. } if token == held.token);
             if !still {
-                over.push((held.message.id.clone(), held.token, Some(reason_of(&now, held))));
-            } else if now.withdrawn && !held.told_withdrawn {
-                held.told_withdrawn = true;
+                over.push((held.message.id.clone(), held.token, Some(end_reason(&now, held))));
+            } else if now.withdrawn && !held.withdrawal_sent {
+                held.withdrawal_sent = true;
                 over.push((held.message.id.clone(), held.token, Some(WITHDRAWN)));
             }
         }
@@ -511,11 +515,11 @@ impl Session {
                 self.send(ended(&id, token, reason)).await?;
             }
         }
-        if tell_state && self.room() > 0 {
-            let head = self.backend.own_channel(&self.channel, &self.connector).map_err(End::Told)?;
+        if send_state && self.room() > 0 {
+            let head = self.backend.connector_channel(&self.channel, &self.connector).map_err(End::Failed)?;
             let state = channels::convert::state(&head, None);
-            if self.said.as_ref() != Some(&state) {
-                self.said = Some(state);
+            if self.last_state.as_ref() != Some(&state) {
+                self.last_state = Some(state);
                 self.send(Down::State(state)).await?;
             }
         }
@@ -523,19 +527,19 @@ impl Session {
     }
 
     /// Updates the session's statistics.
-    fn show(&self) {
+    fn update_stats(&self) {
         let count = |acknowledged: bool| {
             let held = self.held.values().filter(|held| held.acknowledged == acknowledged).count();
             u32::try_from(held).unwrap_or(u32::MAX)
         };
-        self.place.shown.unacknowledged.store(count(false), Ordering::Relaxed);
-        self.place.shown.working.store(count(true), Ordering::Relaxed);
+        self.slot.stats.unacknowledged.store(count(false), Ordering::Relaxed);
+        self.slot.stats.working.store(count(true), Ordering::Relaxed);
     }
 
     /// Sends a message to the client. Fails if the client has disconnected or does not read in time.
     async fn send(&self, message: Down) -> Result<(), End> {
         let response = Ok(v1::AttachConnectorResponse { message: Some(message) });
-        self.down.send_timeout(response, self.patience).await.map_err(|_| End::Quiet)
+        self.down.send_timeout(response, self.idle_timeout).await.map_err(|_| End::Closed)
     }
 }
 
@@ -543,12 +547,12 @@ impl Session {
 /// unary call.
 const SETTLE: &str = "/okno.v1.Connectors/SettleMessages";
 /// The time limit for submitting verdicts from a stream. It is longer than a leader election.
-const SETTLE_WITHIN: Duration = Duration::from_secs(15);
+const SETTLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// Waits for the dispatch in progress. Never completes if there is none.
-async fn taken_of(taking: &mut Option<Taking>) -> Result<Option<HandedOut>, Failure> {
-    match taking {
-        Some(taking) => taking.await,
+async fn wait_for_dispatch(pending: &mut Option<PendingDispatch>) -> Result<Option<Dispatched>, Failure> {
+    match pending {
+        Some(pending) => pending.await,
         None => std::future::pending().await,
     }
 }
@@ -556,24 +560,29 @@ async fn taken_of(taking: &mut Option<Taking>) -> Result<Option<HandedOut>, Fail
 /// Returns messages that were dispatched to a stream that has ended, without waiting for their
 /// acknowledgement to time out. The wait is bounded: a dispatch that is still queued finds no credit, and one
 /// in progress has a deadline.
-async fn return_taken(backend: Arc<NodeBackend>, connector: String, channel: String, taking: Taking) {
-    let Ok(Ok(Some(handed))) = tokio::time::timeout(RETURN_WITHIN, taking).await else { return };
+async fn release_dispatched(
+    backend: Arc<NodeBackend>,
+    connector: String,
+    channel: String,
+    pending: PendingDispatch,
+) {
+    let Ok(Ok(Some(dispatched))) = tokio::time::timeout(RELEASE_TIMEOUT, pending).await else { return };
     let of = |message: &Arc<Outgoing>| match message.state {
-        MessageState::Out { token, .. } => Some(Delivered { id: message.id.clone(), token }),
+        MessageState::Out { token, .. } => Some(DeliveryRef { id: message.id.clone(), token }),
         _ => None,
     };
-    let deliveries = handed.exchanged.handed.iter().filter_map(of).collect();
-    backend.give_back(&connector, &channel, deliveries, false).await;
+    let deliveries = dispatched.exchanged.handed.iter().filter_map(of).collect();
+    backend.release(&connector, &channel, deliveries, false).await;
 }
 
 /// Returns true if the verdict ends its delivery when it is accepted.
-fn ends(verdict: &v1::Verdict) -> bool {
+fn ends_delivery(verdict: &v1::Verdict) -> bool {
     !matches!(verdict.said, Some(v1::verdict::Said::Progress(_)) | None)
 }
 
 /// Returns the reason why a delivery is no longer valid, derived from the message's current state. An empty
 /// string means that its own connector ended it.
-fn reason_of(now: &Outgoing, held: &OpenDelivery) -> &'static str {
+fn end_reason(now: &Outgoing, held: &OpenDelivery) -> &'static str {
     let lapses = [Lapse::Unheard, Lapse::Overdue, Lapse::Gone].map(Lapse::name);
     if now.unheard > held.message.unheard {
         return Lapse::Unheard.name();

@@ -2,7 +2,7 @@
 
 use crate::wire::{Converted, date_opt, date_text, from_wire, timestamp, to_wire};
 use okno_domain::{
-    case::correspondence::{Means, Way},
+    case::correspondence::{Correspondence, Means},
     typed,
 };
 use okno_proto::v1;
@@ -15,24 +15,24 @@ const MEANS: [(v1::RequestMeans, Means); 5] = [
     (v1::RequestMeans::Fax, Means::Fax),
 ];
 
-pub fn way_from(way: Option<v1::RequestWay>) -> Converted<Way> {
-    let way = way.unwrap_or_default();
-    Ok(Way {
-        means: from_wire("way.means", &MEANS, way.means)?,
-        number: way.number.trim().to_owned(),
-        person: typed::line(&way.person),
-        phone: typed::phone(&way.phone),
-        on: date_opt("way.day", &way.day)?,
+pub fn correspondence_from(correspondence: Option<v1::RequestWay>) -> Converted<Correspondence> {
+    let correspondence = correspondence.unwrap_or_default();
+    Ok(Correspondence {
+        means: from_wire("way.means", &MEANS, correspondence.means)?,
+        number: correspondence.number.trim().to_owned(),
+        person: typed::line(&correspondence.person),
+        phone: typed::phone(&correspondence.phone),
+        on: date_opt("way.day", &correspondence.day)?,
     })
 }
 
-pub fn way(way: &Way) -> v1::RequestWay {
+pub fn correspondence(correspondence: &Correspondence) -> v1::RequestWay {
     v1::RequestWay {
-        means: to_wire(&MEANS, &way.means),
-        number: way.number.clone(),
-        person: way.person.clone(),
-        phone: way.phone.clone(),
-        day: date_text(way.on),
+        means: to_wire(&MEANS, &correspondence.means),
+        number: correspondence.number.clone(),
+        person: correspondence.person.clone(),
+        phone: correspondence.phone.clone(),
+        day: date_text(correspondence.on),
     }
 }
 
@@ -44,7 +44,7 @@ pub fn request(request: &okno_domain::case::InteragencyRequest) -> v1::Interagen
         sent_at: timestamp(request.sent_ms),
         answered_at: request.answered_ms.and_then(timestamp),
         answer: request.answer.clone(),
-        sent_by: request.ways.sent.as_deref().map(way),
-        answered_by: request.ways.answered.as_deref().map(way),
+        sent_by: request.ways.sent.as_deref().map(correspondence),
+        answered_by: request.ways.answered.as_deref().map(correspondence),
     }
 }

@@ -4,7 +4,7 @@
 pub(crate) mod convert;
 
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     features::cases::{case_ref, convert::state},
     middleware::CallContext,
@@ -22,7 +22,7 @@ use std::sync::Arc;
 const PAGE: (u32, u32) = (50, 200);
 /// The states in which a case waits for the answer to a manual request. The first byte of a page position is
 /// an index into this array.
-const WAITING_IN: [State; 2] = [State::Interagency, State::Suspended];
+const WAITING_STATES: [State; 2] = [State::Interagency, State::Suspended];
 
 impl Backend {
     async fn correspond(
@@ -33,14 +33,14 @@ impl Backend {
         step: Step,
         way: Option<v1::RequestWay>,
     ) -> Result<(Advanced, Option<v1::WriteMeta>), Failure> {
-        let command = Command::Correspond { step, way: Box::new(convert::way_from(way)?) };
+        let command = Command::Correspond { step, way: Box::new(convert::correspondence_from(way)?) };
         match self.command_to::<Case>(context, request, case_ref(case_id)?, command).await? {
             (Reply::Advanced(advanced), meta) => Ok((advanced, meta)),
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 
-    fn waiting(&self, case: &Case) -> Vec<v1::WaitingRequest> {
+    fn waiting_requests(&self, case: &Case) -> Vec<v1::WaitingRequest> {
         let (world, head) = (self.query.world(), case.head());
         let office = world.directory.office(&head.office);
         let (offset, region) = office.map_or((0, ""), |office| (office.utc_offset_minutes, &office.region));
@@ -49,21 +49,21 @@ impl Backend {
             request.answered_ms.is_none()
                 && case.exchanges().all(|exchange| exchange.number != request.number)
         };
-        let told = |request: &InteragencyRequest| {
-            let left = request.ways.sent.as_ref().and_then(|way| way.on);
-            let left = left.unwrap_or_else(|| local_date(request.sent_ms, offset));
+        let to_proto = |request: &InteragencyRequest| {
+            let sent_on = request.ways.sent.as_ref().and_then(|way| way.on);
+            let sent_on = sent_on.unwrap_or_else(|| local_date(request.sent_ms, offset));
             v1::WaitingRequest {
                 case_id: case.id().to_owned(),
-                case_number: head.shown_number().map(|number| number.to_string()).unwrap_or_default(),
+                case_number: head.public_number().map(|number| number.to_string()).unwrap_or_default(),
                 service: head.service.clone(),
                 request: Some(convert::request(request)),
-                expected: world.catalogue.deadline(&ANSWER_TERM, left, region).ok().map(|last| {
+                expected: world.catalogue.deadline(&ANSWER_TERM, sent_on, region).ok().map(|last| {
                     let passed = last.date < today;
                     crate::wire::deadline(last, passed)
                 }),
             }
         };
-        case.requests().filter(waits).map(told).collect()
+        case.requests().filter(waits).map(to_proto).collect()
     }
 }
 
@@ -99,27 +99,27 @@ async fn list_waiting_requests(
     context: CallContext,
     message: v1::ListWaitingRequestsRequest,
 ) -> Result<v1::ListWaitingRequestsResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let office = backend.own_office(&context, &message.office)?;
     backend.expect_office(&context, &office).await?;
-    backend.platform.holds(&office)?;
+    backend.platform.expect_replicated(&office)?;
     let page = backend.page(&context, message.page_size, PAGE, office.as_bytes(), &message.page_token)?;
     let (first, mut after) = match page.after.as_deref().and_then(<[u8]>::split_first) {
         Some((first, place)) => (*first, Some(cursor_from(place)?)),
         None => (0, None),
     };
     backend.record_read(&context, &format!("list requests office={office}"))?;
-    let mut answer = v1::ListWaitingRequestsResponse { meta: backend.read_meta(), ..Default::default() };
-    for (place, state) in (0..).zip(WAITING_IN).skip(usize::from(first)) {
+    let mut response = v1::ListWaitingRequestsResponse { meta: backend.read_meta(), ..Default::default() };
+    for (place, state) in (0..).zip(WAITING_STATES).skip(usize::from(first)) {
         let filter = CaseFilter::State { state, office: Some(office.clone()) };
         let after = after.take();
-        let found = backend.long_read(|| backend.query.list_cases(&filter, after.as_ref(), page.size))?;
-        answer.requests.extend(found.cases.iter().flat_map(|case| backend.waiting(&case.value)));
+        let found = backend.blocking_read(|| backend.query.list_cases(&filter, after.as_ref(), page.size))?;
+        response.requests.extend(found.cases.iter().flat_map(|case| backend.waiting_requests(&case.value)));
         if let Some(next) = found.next {
             let position = [vec![place], cursor_bytes(&next)].concat();
-            answer.next_page_token = backend.next_page(&context, office.as_bytes(), &position);
+            response.next_page_token = backend.next_page(&context, office.as_bytes(), &position);
             break;
         }
     }
-    Ok(answer)
+    Ok(response)
 }

@@ -6,7 +6,7 @@ use crate::{backend::Backend, failure::Failure, middleware::CallContext, wire::r
 use okno_domain::{
     directory::Directory,
     entity::{Refusal, RefusalClass},
-    queue::{Command, Destination, OutsideHappened, Queue, Share},
+    queue::{Command, Destination, ExternalEventKind, Queue, Subset},
     refusal::{OFFICE_FOREIGN, OFFICE_UNKNOWN, refuse},
     typed::with_known,
     validators::expect_code,
@@ -15,13 +15,13 @@ use okno_runtime::{CaseFilter, Read};
 
 impl Backend {
     /// Returns the directory's spelling of a typed office code, or the input if it is unknown.
-    pub fn office_typed(&self, office: &str) -> String {
+    pub fn resolve_office(&self, office: &str) -> String {
         let world = self.query.world();
         world.directory.office_typed(office).map_or(office, |known| &known.code).to_owned()
     }
 
     /// Returns the directory's spelling of a typed person id, or the input if it is unknown.
-    pub fn person_typed(&self, id: &str) -> String {
+    pub fn resolve_person(&self, id: &str) -> String {
         let world = self.query.world();
         world.directory.person_typed(id).map_or(id, |known| &known.id).to_owned()
     }
@@ -31,7 +31,7 @@ impl Backend {
     pub async fn expect_office(&self, context: &CallContext, office: &str) -> Result<(), Failure> {
         if self.query.world().directory.office(office).is_none() {
             // This node may lag, so it refuses only after a read barrier.
-            self.read_point(context, None).await?;
+            self.read_barrier(context, None).await?;
         }
         let directory = self.query.world().directory.clone();
         if directory.office(office).is_some() { Ok(()) } else { Err(office_unknown(&directory, office)) }
@@ -43,20 +43,20 @@ impl Backend {
         &self,
         context: &CallContext,
         office: &str,
-        share: Share,
+        share: Subset,
     ) -> Result<Option<Read<Queue>>, Failure> {
-        let queue = self.long_read(|| self.query.queue(office, share))?;
+        let queue = self.blocking_read(|| self.query.queue(office, share))?;
         if queue.is_none() {
             self.expect_office(context, office).await?;
-            self.platform.holds(office)?;
+            self.platform.expect_replicated(office)?;
         }
         Ok(queue)
     }
 
     /// Resolves the office or officer that a case filter names.
-    pub fn filter_typed(&self, mut filter: CaseFilter) -> CaseFilter {
+    pub fn resolve_filter(&self, mut filter: CaseFilter) -> CaseFilter {
         if let CaseFilter::Officer(officer) = &mut filter {
-            *officer = self.person_typed(officer);
+            *officer = self.resolve_person(officer);
         }
         let office = match &mut filter {
             CaseFilter::Office(office)
@@ -66,7 +66,7 @@ impl Backend {
             | CaseFilter::Phone { office, .. } => office,
             _ => return filter,
         };
-        *office = self.office_typed(office);
+        *office = self.resolve_office(office);
         filter
     }
 }
@@ -78,22 +78,22 @@ pub fn office_unknown(directory: &Directory, office: &str) -> Failure {
 }
 
 /// Returns the directory's spelling of a typed window number, or the input if it is unknown.
-pub fn window_typed(directory: &Directory, office: &str, window: &str) -> String {
+pub fn resolve_window(directory: &Directory, office: &str, window: &str) -> String {
     directory.window_typed(office, window).map_or(window, |known| &known.number).to_owned()
 }
 
 /// Resolves the window numbers in a queue command.
-pub fn with_window_typed(directory: &Directory, office: &str, mut command: Command) -> Command {
-    let settle = |window: &mut String| *window = window_typed(directory, office, window);
+pub fn resolve_windows(directory: &Directory, office: &str, mut command: Command) -> Command {
+    let resolve = |window: &mut String| *window = resolve_window(directory, office, window);
     if let Command::Redirect { to: Destination::Window(window), .. } = &mut command {
-        settle(window);
+        resolve(window);
     }
     if let Command::Outside(event) = &mut command {
-        if let OutsideHappened::Redirected { to: Destination::Window(window), .. } = &mut event.happened {
-            settle(window);
+        if let ExternalEventKind::Redirected { to: Destination::Window(window), .. } = &mut event.happened {
+            resolve(window);
         }
         if let Some(window) = event.happened.window_mut() {
-            settle(window);
+            resolve(window);
         }
     }
     match &mut command {
@@ -109,7 +109,7 @@ pub fn with_window_typed(directory: &Directory, office: &str, mut command: Comma
         | Command::OpenWindow { window }
         | Command::CloseWindow { window }
         | Command::StartBreak { window, .. }
-        | Command::Consult { window, .. } => settle(window),
+        | Command::Consult { window, .. } => resolve(window),
         _ => {}
     }
     command
@@ -119,7 +119,7 @@ impl Backend {
     /// Resolves an office code and checks that the caller may read that office's records. A refusal is
     /// recorded as a denial.
     pub(crate) fn own_office(&self, context: &CallContext, office: &str) -> Result<String, Failure> {
-        let office = self.office_typed(required("office", office)?);
+        let office = self.resolve_office(required("office", office)?);
         expect_code("office", &office, 32).map_err(Failure::Refused)?;
         self.scope(context)?
             .check(&office)

@@ -4,9 +4,9 @@ pub(crate) mod convert;
 pub(crate) mod lookup;
 
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::queue::{self, bookings::Among},
+    features::queue::{self, bookings::BookingScope},
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
@@ -36,28 +36,28 @@ impl Backend {
         command: Command,
     ) -> Result<(Option<v1::WriteMeta>, u64), Failure> {
         let target = EntityRef { kind: Kind::Directory, id: ENTITY_ID.to_owned() };
-        let command = self.as_directory_has(context, command).await?;
+        let command = self.normalize_command(context, command).await?;
         let (parts, version) = (command.parts(), request.seen_version);
         let command =
-            if version == 0 { command } else { self.resting(context, command, &parts, version).await? };
+            if version == 0 { command } else { self.conditional(context, command, &parts, version).await? };
         match self.command(context, request, target, AnyCommand::Directory(command)).await {
             Ok((AnyReply::Directory(Reply::Version(version)), meta)) => Ok((meta, version)),
-            Ok(_) => Err(wrong_reply()),
+            Ok(_) => Err(unexpected_reply()),
             Err(Failure::Refused(refusal)) if refusal.reason == ENTRY_CHANGED.code => {
-                Err(Failure::Refused(self.with_who(&parts, version, refusal)))
+                Err(Failure::Refused(self.with_author(&parts, version, refusal)))
             }
             Err(failure) => Err(failure),
         }
     }
 
     /// Normalizes a command's office, window and person codes and its time zone against the directory.
-    async fn as_directory_has(&self, context: &CallContext, command: Command) -> Result<Command, Failure> {
-        let settle = |command| self.query.world().directory.settled(command, self.query.applied().1);
+    async fn normalize_command(&self, context: &CallContext, command: Command) -> Result<Command, Failure> {
+        let settle = |command| self.query.world().directory.normalised(command, self.query.applied().1);
         match settle(command.clone()) {
             Ok(command) => Ok(command),
             // This node may lag, so it refuses only after a read barrier.
             Err(_) => {
-                self.read_point(context, None).await?;
+                self.read_barrier(context, None).await?;
                 settle(command).map_err(Failure::Refused)
             }
         }
@@ -65,41 +65,41 @@ impl Backend {
 
     /// Makes a change conditional: it takes effect only if its entry is unchanged since the directory
     /// `version` that the caller read.
-    async fn resting(
+    async fn conditional(
         &self,
         context: &CallContext,
         change: Command,
         parts: &[PartName],
         version: u64,
     ) -> Result<Command, Failure> {
-        self.read_point(context, None).await?;
-        let entry = self.long_read(|| self.query.snapshot()?.directory_entry(parts, version))?;
+        self.read_barrier(context, None).await?;
+        let entry = self.blocking_read(|| self.query.snapshot()?.directory_entry(parts, version))?;
         if level::allows(self.platform.level(), level::CALENDARS) {
             return Ok(Command::Resting { seen: entry.seen, change: Box::new(change) });
         }
         // A retry finds its own change already made, which is not a conflict.
         let directory = self.query.world().directory.clone();
-        let again = self.seeing("", &directory, |context| directory.decide(&change, context));
+        let again = self.with_queue_context("", &directory, |context| directory.decide(&change, context));
         if again.is_ok_and(|decision| decision.events.is_empty()) {
             return Ok(change);
         }
         // Older binaries have no conditional command, so the check is made here. A change made between this
         // check and the commit is overwritten.
-        self.expect_seen(&entry.seen, parts, version).map(|()| change)
+        self.expect_unchanged(&entry.seen, parts, version).map(|()| change)
     }
 
-    fn expect_seen(&self, seen: &Seen, parts: &[PartName], version: u64) -> Result<(), Failure> {
+    fn expect_unchanged(&self, seen: &Seen, parts: &[PartName], version: u64) -> Result<(), Failure> {
         if *seen != Seen::Outdated {
             return Ok(());
         }
         let now = self.query.world().directory.version();
         let refusal = refuse(ENTRY_CHANGED).with("version", now.to_string());
-        Err(Failure::Refused(self.with_who(parts, version, refusal)))
+        Err(Failure::Refused(self.with_author(parts, version, refusal)))
     }
 
     /// Adds to a refusal who changed the entry and when, if the journal has that information.
-    fn with_who(&self, parts: &[PartName], version: u64, refusal: Refusal) -> Refusal {
-        let entry = self.long_read(|| self.query.snapshot()?.directory_entry(parts, version));
+    fn with_author(&self, parts: &[PartName], version: u64, refusal: Refusal) -> Refusal {
+        let entry = self.blocking_read(|| self.query.snapshot()?.directory_entry(parts, version));
         let Some((principal, time_ms)) = entry.ok().and_then(|entry| entry.changed) else { return refusal };
         let at = Timestamp::from_millisecond(time_ms).map(|at| at.to_string()).unwrap_or_default();
         refusal.with("by", format!("{}/{}", principal.kind, principal.id)).with("at", at)
@@ -129,7 +129,7 @@ impl Backend {
         context: &CallContext,
         read: Option<&v1::ReadOptions>,
     ) -> Result<(Option<v1::ReadMeta>, Arc<Directory>), Failure> {
-        self.read_point(context, read).await?;
+        self.read_barrier(context, read).await?;
         let meta = self.read_meta();
         Ok((meta, self.query.world().directory.clone()))
     }
@@ -178,7 +178,8 @@ async fn put_office(
     let office = message.office.clone().unwrap_or_default().code;
     let command = Command::PutOffice(convert::office_from(message.office)?);
     let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    let hindered_bookings =
+        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::PutOfficeResponse { meta, version, hindered_bookings })
 }
 
@@ -188,10 +189,11 @@ async fn remove_office(
     request: WriteRequest,
     message: v1::RemoveOfficeRequest,
 ) -> Result<v1::RemoveOfficeResponse, Failure> {
-    let office = backend.office_typed(&message.code);
+    let office = backend.resolve_office(&message.code);
     let command = Command::RemoveOffice { code: message.code };
     let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    let hindered_bookings =
+        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::RemoveOfficeResponse { meta, version, hindered_bookings })
 }
 
@@ -201,10 +203,11 @@ async fn put_window(
     request: WriteRequest,
     message: v1::PutWindowRequest,
 ) -> Result<v1::PutWindowResponse, Failure> {
-    let office = backend.office_typed(message.window.as_ref().map_or("", |window| &window.office));
+    let office = backend.resolve_office(message.window.as_ref().map_or("", |window| &window.office));
     let command = Command::PutWindow(convert::window_from(message.window)?);
     let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    let hindered_bookings =
+        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::PutWindowResponse { meta, version, hindered_bookings })
 }
 
@@ -214,10 +217,11 @@ async fn remove_window(
     request: WriteRequest,
     message: v1::RemoveWindowRequest,
 ) -> Result<v1::RemoveWindowResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::RemoveWindow { office: message.office, number: message.number };
     let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    let hindered_bookings =
+        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::RemoveWindowResponse { meta, version, hindered_bookings })
 }
 
@@ -238,16 +242,16 @@ async fn remove_person(
     request: WriteRequest,
     mut message: v1::RemovePersonRequest,
 ) -> Result<v1::RemovePersonResponse, Failure> {
-    message.person_id = backend.person_typed(&message.person_id);
+    message.person_id = backend.resolve_person(&message.person_id);
     let command = Command::RemovePerson { id: message.person_id.clone() };
     // The version is checked before the account is closed. A missing person is not checked, because an
     // earlier attempt of this request may have removed them.
     if request.seen_version != 0 {
         let (parts, version) = (command.parts(), request.seen_version);
-        backend.read_point(&context, None).await?;
+        backend.read_barrier(&context, None).await?;
         if backend.query.world().directory.person(&message.person_id).is_some() {
             let read = || backend.query.snapshot()?.directory_entry(&parts, version);
-            backend.expect_seen(&backend.long_read(read)?.seen, &parts, version)?;
+            backend.expect_unchanged(&backend.blocking_read(read)?.seen, &parts, version)?;
         }
     }
     backend.close_account(&context, &request, &message.person_id).await?;
@@ -261,10 +265,11 @@ async fn put_queue_settings(
     request: WriteRequest,
     message: v1::PutQueueSettingsRequest,
 ) -> Result<v1::PutQueueSettingsResponse, Failure> {
-    let office = backend.office_typed(message.settings.as_ref().map_or("", |settings| &settings.office));
+    let office = backend.resolve_office(message.settings.as_ref().map_or("", |settings| &settings.office));
     let command = queue::settings::command(message.settings)?;
     let (meta, version) = backend.directory_command(&context, request, command).await?;
-    let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), Among::Office(&office)).await;
+    let hindered_bookings =
+        backend.hindered_after(&context, meta.as_ref(), BookingScope::Office(&office)).await;
     Ok(v1::PutQueueSettingsResponse { meta, version, hindered_bookings })
 }
 
@@ -280,12 +285,12 @@ async fn get_queue_settings(
     let (own, special) = (directory.queue_settings(&office.code), directory.special_days(&office.code));
     let catalogue = backend.query.world().catalogue.clone();
     let days = queue::settings::days_from(&message.days)?;
-    let tried = backend.tried(&office.code, message.settings, "")?;
+    let tried = backend.preview_directory(&office.code, message.settings, "")?;
     let timetable = tried.timetable(&office.code, &catalogue, backend.platform.level());
     let today = local_date(backend.query.applied().1, office.utc_offset_minutes);
     Ok(v1::GetQueueSettingsResponse {
         meta,
-        settings: Some(queue::settings::shown(&office.code, own, special)),
+        settings: Some(queue::settings::to_proto(&office.code, own, special)),
         version: directory.version(),
         open_days: queue::settings::open_days(&timetable, today),
         days: queue::settings::opening_of(&timetable, days),

@@ -1,7 +1,7 @@
 //! Handlers of `okno.v1.DraftService`, which stores an office's unfinished input as named drafts.
 
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     middleware::CallContext,
     rpc::Routes,
@@ -39,11 +39,11 @@ async fn put_draft(
     request: WriteRequest,
     message: v1::PutDraftRequest,
 ) -> Result<v1::PutDraftResponse, Failure> {
-    let target = target(&backend.office_typed(&message.office), &message.name)?;
+    let target = target(&backend.resolve_office(&message.office), &message.name)?;
     let command = Command::Put { text: Content(message.text.to_vec()), revision: message.revision };
     match backend.command_to::<Draft>(&context, request, target, command).await? {
         (Reply::Revision(revision), meta) => Ok(v1::PutDraftResponse { meta, revision }),
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -52,30 +52,30 @@ async fn get_draft(
     context: CallContext,
     mut message: v1::GetDraftRequest,
 ) -> Result<v1::GetDraftResponse, Failure> {
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let target = target(&message.office, &message.name)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     backend.check_scope(&context, &backend.scope(&context)?, &message.office)?;
-    backend.platform.holds(&message.office)?;
-    let mut answer = v1::GetDraftResponse { meta: backend.read_meta(), ..Default::default() };
-    let snapshot = backend.query.snapshot().map_err(|error| backend.unreadable(error))?;
-    let found = snapshot.entity::<Draft>(&target.id).map_err(|error| backend.unreadable(error))?;
+    backend.platform.expect_replicated(&message.office)?;
+    let mut response = v1::GetDraftResponse { meta: backend.read_meta(), ..Default::default() };
+    let snapshot = backend.query.snapshot().map_err(|error| backend.storage_failure(error))?;
+    let found = snapshot.entity::<Draft>(&target.id).map_err(|error| backend.storage_failure(error))?;
     let Some(draft) = found else {
         context.audit.nothing_disclosed()?;
-        return Ok(answer);
+        return Ok(response);
     };
     let head = draft.value.head();
-    answer.revision = head.revision;
+    response.revision = head.revision;
     if let Some(text) = &head.text {
         backend.record_read(&context, &target.to_string())?;
-        let text = snapshot.body(text).map_err(|error| backend.unreadable(error))?;
-        answer.text = text.unwrap_or_default();
-        answer.changed_at = timestamp(head.changed_ms);
-        answer.changed_by.clone_from(&head.changed_by);
+        let text = snapshot.body(text).map_err(|error| backend.storage_failure(error))?;
+        response.text = text.unwrap_or_default();
+        response.changed_at = timestamp(head.changed_ms);
+        response.changed_by.clone_from(&head.changed_by);
     } else {
         context.audit.nothing_disclosed()?;
     }
-    Ok(answer)
+    Ok(response)
 }
 
 async fn remove_draft(
@@ -84,7 +84,7 @@ async fn remove_draft(
     request: WriteRequest,
     message: v1::RemoveDraftRequest,
 ) -> Result<v1::RemoveDraftResponse, Failure> {
-    let target = target(&backend.office_typed(&message.office), &message.name)?;
+    let target = target(&backend.resolve_office(&message.office), &message.name)?;
     let (_, meta) = backend.command_to::<Draft>(&context, request, target, Command::Remove).await?;
     Ok(v1::RemoveDraftResponse { meta })
 }

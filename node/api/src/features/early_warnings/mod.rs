@@ -13,16 +13,16 @@ use crate::{
 };
 use okno_domain::{
     case::{Case, State},
-    directory::{Office, Opening, Role},
+    directory::{Office, OpeningHours, Role},
     entity::RefusalClass,
-    queue::Share,
+    queue::Subset,
     time::local_date,
 };
 use okno_infra::identity;
 use okno_proto::v1::{self, TroubleKind};
 use okno_reports::{
     View,
-    early_warnings::{Days, Hall, Kind, Sign, Watch, Words},
+    early_warnings::{Detector, EarlyWarning, Hall, WarningKind, WarningText, WorkingTime},
 };
 use okno_runtime::query::CaseFilter;
 use std::{
@@ -32,21 +32,21 @@ use std::{
 };
 use tokio::sync::Mutex;
 
-/// A result is cached for this multiple of its computation time, within the bounds of [`KEPT`]. This limits
+/// A result is cached for this multiple of its computation time, within the bounds of [`CACHE_TTL`]. This limits
 /// the cost to about 1% of a core.
-const KEPT_TIMES: u32 = 100;
-const KEPT: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(600));
-const SIGNS_MAX: usize = 100;
+const CACHE_TTL_FACTOR: u32 = 100;
+const CACHE_TTL: (Duration, Duration) = (Duration::from_secs(5), Duration::from_secs(600));
+const WARNINGS_MAX: usize = 100;
 /// The maximum number of open cases read for each of two groups: drafts, and cases due soon. It is three
 /// times the number expected at a million cases a year.
 const CASES_MAX: usize = 100_000;
 const PAGE: usize = 500;
 
-struct Found {
+struct CachedWarnings {
     at_ms: i64,
     until: Instant,
     /// The warnings of all offices. A region-wide warning has an empty office.
-    signs: Vec<Sign>,
+    warnings: Vec<EarlyWarning>,
 }
 
 /// Returns the later of replicated time and the local clock. Replicated time does not advance while nothing
@@ -72,7 +72,7 @@ fn scope(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
     }
 }
 
-fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failure> {
+fn compute(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<EarlyWarning>, Failure> {
     let world = backend.query.world();
     let watch = |office: &Office| {
         // For a day outside the loaded calendars, Monday to Friday count as working days.
@@ -82,9 +82,13 @@ fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failur
                 .is_working_day(day, &office.region)
                 .unwrap_or(day.weekday().to_monday_one_offset() < 6)
         };
-        Watch::new(Days::new(now_ms, office.utc_offset_minutes, works), &world.catalogue, &world.directory)
+        Detector::new(
+            WorkingTime::new(now_ms, office.utc_offset_minutes, works),
+            &world.catalogue,
+            &world.directory,
+        )
     };
-    let mut offices: BTreeMap<&str, Watch<'_>> =
+    let mut offices: BTreeMap<&str, Detector<'_>> =
         world.directory.offices().map(|office| (office.code.as_str(), watch(office))).collect();
     // Region-wide warnings use the dates of the easternmost office.
     let Some(mut region) =
@@ -92,7 +96,7 @@ fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failur
     else {
         return Ok(Vec::new());
     };
-    view.each_fact(region.period(), &Watch::KINDS, |fact| {
+    view.each_fact(region.period(), &Detector::KINDS, |fact| {
         region.fact(&fact);
         if let Some(office) = offices.get_mut(fact.office.as_str()) {
             office.fact(&fact);
@@ -100,7 +104,7 @@ fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failur
     })?;
     let (from, to) = offices
         .values()
-        .map(Watch::due)
+        .map(Detector::due)
         .fold((region.due().from, region.due().to), |(from, to), due| (from.min(due.from), to.max(due.to)));
     for filter in [
         CaseFilter::State { state: State::Draft, office: None },
@@ -111,7 +115,7 @@ fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failur
             let page = backend
                 .query
                 .list_cases(&filter, after.as_ref(), PAGE)
-                .map_err(|error| backend.unreadable(error))?;
+                .map_err(|error| backend.storage_failure(error))?;
             for case in &page.cases {
                 if let Some(office) = offices.get_mut(case.value.head().office.as_str()) {
                     office.case(&case.value);
@@ -121,62 +125,67 @@ fn find(backend: &Backend, view: &View, now_ms: i64) -> Result<Vec<Sign>, Failur
             after = Some(next);
         }
     }
-    let own = offices.iter().flat_map(|(code, watch)| watch.signs().into_iter().map(|sign| sign.at(code)));
-    Ok(region.signs().into_iter().filter(|sign| sign.office.is_empty()).chain(own).collect())
+    let own =
+        offices.iter().flat_map(|(code, watch)| watch.warnings().into_iter().map(|warning| warning.at(code)));
+    Ok(region.warnings().into_iter().filter(|warning| warning.office.is_empty()).chain(own).collect())
 }
 
-async fn found(
+async fn cached(
     backend: &Arc<NodeBackend>,
-    kept: Arc<Mutex<Option<Arc<Found>>>>,
+    cache: Arc<Mutex<Option<Arc<CachedWarnings>>>>,
     fresh: bool,
-) -> Result<Arc<Found>, Failure> {
-    let mut kept = kept.lock_owned().await;
-    if let Some(found) = kept.as_ref().filter(|found| !fresh && found.until > Instant::now()) {
-        return Ok(found.clone());
+) -> Result<Arc<CachedWarnings>, Failure> {
+    let mut cache = cache.lock_owned().await;
+    if let Some(cached) = cache.as_ref().filter(|cached| !fresh && cached.until > Instant::now()) {
+        return Ok(cached.clone());
     }
     let view = backend.reports.view(backend.query.applied().0).await?;
     let own = backend.clone();
     // The result is cached even if the caller has stopped waiting.
     let work = move || {
         let (begun, at_ms) = (Instant::now(), now_ms(&own));
-        let signs = find(&own, &view, at_ms)?;
-        let until = Instant::now() + (begun.elapsed() * KEPT_TIMES).clamp(KEPT.0, KEPT.1);
-        Ok(kept.insert(Arc::new(Found { at_ms, until, signs })).clone())
+        let warnings = compute(&own, &view, at_ms)?;
+        let until = Instant::now() + (begun.elapsed() * CACHE_TTL_FACTOR).clamp(CACHE_TTL.0, CACHE_TTL.1);
+        Ok(cache.insert(Arc::new(CachedWarnings { at_ms, until, warnings })).clone())
     };
     backend.reports.run(work).await
 }
 
-fn of_queues(backend: &Backend, scope: &Scope) -> Result<Vec<Sign>, Failure> {
+fn queue_warnings(backend: &Backend, scope: &Scope) -> Result<Vec<EarlyWarning>, Failure> {
     let (world, now_ms) = (backend.query.world(), now_ms(backend));
-    backend.long_read(|| {
-        let mut signs = Vec::new();
+    backend.blocking_read(|| {
+        let mut warnings = Vec::new();
         for office in world.directory.offices().filter(|office| scope.covers(&office.code)) {
-            let Some(queue) = backend.query.queue(&office.code, Share::Hall)? else { continue };
+            let Some(queue) = backend.query.queue(&office.code, Subset::Hall)? else { continue };
             let timetable =
                 world.directory.timetable(&office.code, &world.catalogue, backend.platform.level());
             let closes_ms = match timetable.receives(local_date(now_ms, office.utc_offset_minutes)) {
-                Opening::Hours { closes_ms, .. } => closes_ms,
-                Opening::Closed => now_ms,
+                OpeningHours::Hours { closes_ms, .. } => closes_ms,
+                OpeningHours::Closed => now_ms,
             };
-            signs.extend(
+            warnings.extend(
                 Hall::of(&queue.value, &world.directory, now_ms, closes_ms)
-                    .sign()
-                    .map(|sign| sign.at(&office.code)),
+                    .warning()
+                    .map(|warning| warning.at(&office.code)),
             );
         }
-        Ok(signs)
+        Ok(warnings)
     })
 }
 
-fn told(backend: &Backend, signs: &[&Sign], english: bool) -> Result<Vec<v1::TroubleSign>, Failure> {
+fn to_proto(
+    backend: &Backend,
+    warnings: &[&EarlyWarning],
+    english: bool,
+) -> Result<Vec<v1::TroubleSign>, Failure> {
     let world = backend.query.world();
-    let words = |words: &Words| if english { &words.en } else { &words.ru }.clone();
-    backend.long_read(|| {
+    let localized = |localized: &WarningText| if english { &localized.en } else { &localized.ru }.clone();
+    backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
-        let mut told = Vec::new();
-        for sign in signs {
+        let mut to_proto = Vec::new();
+        for warning in warnings {
             let mut cases = Vec::new();
-            for cited in &sign.cases {
+            for cited in &warning.cases {
                 let Some(case) = snapshot.entity::<Case>(&cited.case)? else { continue };
                 let root = case.value.head();
                 let service = world
@@ -185,39 +194,39 @@ fn told(backend: &Backend, signs: &[&Sign], english: bool) -> Result<Vec<v1::Tro
                     .map_or(root.service.as_str(), |known| known.name.of(english));
                 cases.push(v1::TroubleCase {
                     case_id: cited.case.clone(),
-                    case_number: root.shown_number().map(|number| number.to_string()).unwrap_or_default(),
+                    case_number: root.public_number().map(|number| number.to_string()).unwrap_or_default(),
                     service: service.to_owned(),
                     day: cited.day.to_string(),
                 });
             }
-            let kind = match sign.kind {
-                Kind::Queue => TroubleKind::Queue,
-                Kind::Deadlines => TroubleKind::Deadlines,
-                Kind::Authority => TroubleKind::Authority,
-                Kind::Refusals => TroubleKind::Refusals,
-                Kind::Drafts => TroubleKind::Drafts,
+            let kind = match warning.kind {
+                WarningKind::Queue => TroubleKind::Queue,
+                WarningKind::Deadlines => TroubleKind::Deadlines,
+                WarningKind::Authority => TroubleKind::Authority,
+                WarningKind::Refusals => TroubleKind::Refusals,
+                WarningKind::Drafts => TroubleKind::Drafts,
             };
-            told.push(v1::TroubleSign {
+            to_proto.push(v1::TroubleSign {
                 kind: kind.into(),
-                office: sign.office.clone(),
+                office: warning.office.clone(),
                 office_name: world
                     .directory
-                    .office(&sign.office)
+                    .office(&warning.office)
                     .map(|office| office.name.clone())
                     .unwrap_or_default(),
-                subject: sign.subject.clone(),
-                title: words(&sign.title),
-                grounds: words(&sign.grounds),
+                subject: warning.subject.clone(),
+                title: localized(&warning.title),
+                grounds: localized(&warning.evidence),
                 cases,
-                cases_total: u32::try_from(sign.cases_total).unwrap_or(u32::MAX),
+                cases_total: u32::try_from(warning.cases_total).unwrap_or(u32::MAX),
             });
         }
-        Ok(told)
+        Ok(to_proto)
     })
 }
 
 /// The latest result. The lock is held during a recomputation, so concurrent callers share one.
-type Cache = Arc<Mutex<Option<Arc<Found>>>>;
+type Cache = Arc<Mutex<Option<Arc<CachedWarnings>>>>;
 
 /// Registers the handlers of `okno.v1.TroubleService`.
 pub fn routes(routes: &mut Routes) {
@@ -225,39 +234,44 @@ pub fn routes(routes: &mut Routes) {
 }
 
 async fn list_signs(
-    (backend, kept): (Arc<NodeBackend>, Cache),
+    (backend, cache): (Arc<NodeBackend>, Cache),
     context: CallContext,
     message: v1::ListSignsRequest,
 ) -> Result<v1::ListSignsResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
     let mut scope = scope(&backend, &context)?;
     if !message.office.is_empty() {
-        let office = backend.office_typed(&message.office);
+        let office = backend.resolve_office(&message.office);
         backend.expect_office(&context, &office).await?;
         backend.check_office(&context, &office)?;
         scope = Scope::Offices(vec![office]);
     }
-    let found = found(&backend, kept, message.fresh).await?;
-    let queues = of_queues(&backend, &scope)?;
+    let found = cached(&backend, cache, message.fresh).await?;
+    let queues = queue_warnings(&backend, &scope)?;
     // An office's warning is omitted if the same warning is reported for the whole region.
-    let said = |sign: &Sign| {
+    let is_regional = |warning: &EarlyWarning| {
         found
-            .signs
+            .warnings
             .iter()
-            .any(|all| all.office.is_empty() && (all.kind, &all.subject) == (sign.kind, &sign.subject))
+            .any(|all| all.office.is_empty() && (all.kind, &all.subject) == (warning.kind, &warning.subject))
     };
-    let shown = |sign: &&Sign| {
-        if scope.is_all() { sign.office.is_empty() || !said(sign) } else { scope.covers(&sign.office) }
+    let is_visible = |warning: &&EarlyWarning| {
+        if scope.is_all() {
+            warning.office.is_empty() || !is_regional(warning)
+        } else {
+            scope.covers(&warning.office)
+        }
     };
-    let mut signs: Vec<&Sign> = queues.iter().chain(found.signs.iter().filter(shown)).collect();
-    signs.sort_by_key(|sign| (sign.kind, std::cmp::Reverse(sign.cases_total)));
-    let total = u32::try_from(signs.len()).unwrap_or(u32::MAX);
-    signs.truncate(SIGNS_MAX);
-    let mut signs = told(&backend, &signs, context.language == Language::English)?;
+    let mut warnings: Vec<&EarlyWarning> =
+        queues.iter().chain(found.warnings.iter().filter(is_visible)).collect();
+    warnings.sort_by_key(|warning| (warning.kind, std::cmp::Reverse(warning.cases_total)));
+    let total = u32::try_from(warnings.len()).unwrap_or(u32::MAX);
+    warnings.truncate(WARNINGS_MAX);
+    let mut warnings = to_proto(&backend, &warnings, context.language == Language::English)?;
     // An administrator sees the number of cases, but not the cases themselves.
     if Scope::of(context.caller().kind, &context.caller().id, &backend.query.world().directory).is_err() {
-        signs.iter_mut().for_each(|sign| sign.cases.clear());
+        warnings.iter_mut().for_each(|warning| warning.cases.clear());
     }
-    Ok(v1::ListSignsResponse { meta, signs, total, found_at: timestamp(found.at_ms) })
+    Ok(v1::ListSignsResponse { meta, signs: warnings, total, found_at: timestamp(found.at_ms) })
 }

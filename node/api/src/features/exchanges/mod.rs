@@ -2,7 +2,7 @@
 //! responses it receives (R-I2, R-C11).
 
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     features::{cases::case_ref, channels, notices},
     middleware::CallContext,
@@ -12,7 +12,7 @@ use crate::{
 };
 use bytes::Bytes;
 use okno_domain::{
-    case::{AskBody, Case, Command, Exchange, ExchangeState, Reply},
+    case::{Case, Command, Exchange, ExchangeState, Reply, RequestBody},
     entity::{EntityRef, RefusalClass},
     exchange::{BODY_BYTES_MAX, BodyRef, Content},
     refusal::{BODY_TOO_LARGE, CALL_TOO_LARGE, refuse},
@@ -27,7 +27,7 @@ const BODIES_MAX: usize = 16;
 
 /// Returns the refusal for a message body that has been deleted after its retention period, or was never
 /// stored here.
-pub fn body_forgotten() -> Failure {
+pub fn body_expired() -> Failure {
     Failure::refused(
         RefusalClass::NotFound,
         "BODY_FORGOTTEN",
@@ -37,7 +37,7 @@ pub fn body_forgotten() -> Failure {
 }
 
 impl Backend {
-    async fn ask_command(
+    async fn request_command(
         &self,
         context: &CallContext,
         request: WriteRequest,
@@ -48,12 +48,12 @@ impl Backend {
             (AnyReply::Case(Reply::Asked { asking, state }), meta) => {
                 Ok((asking, state.name().to_owned(), meta))
             }
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 }
 
-fn bodies_from(bodies: Vec<v1::AskBody>) -> Result<Vec<AskBody>, Failure> {
+fn bodies_from(bodies: Vec<v1::AskBody>) -> Result<Vec<RequestBody>, Failure> {
     if bodies.len() > BODIES_MAX {
         return Err(Failure::Refused(refuse(CALL_TOO_LARGE).with("items", format!("at most {BODIES_MAX}"))));
     }
@@ -63,7 +63,7 @@ fn bodies_from(bodies: Vec<v1::AskBody>) -> Result<Vec<AskBody>, Failure> {
     }
     Ok(bodies
         .into_iter()
-        .map(|body| AskBody { subject: body.subject, key: body.key, body: Content(body.body.into()) })
+        .map(|body| RequestBody { subject: body.subject, key: body.key, body: Content(body.body.into()) })
         .collect())
 }
 
@@ -96,7 +96,7 @@ fn bodies_of(case: &Case) -> impl Iterator<Item = &BodyRef> {
         .exchanges()
         .flat_map(|exchange| std::iter::once(&exchange.body).chain(&exchange.answer).chain(&exchange.others));
     let notices = case.notices().flat_map(notices::convert::bodies);
-    exchanges.chain(case.letters().map(|letter| &letter.letter.body)).chain(notices)
+    exchanges.chain(case.inbound_messages().map(|letter| &letter.letter.body)).chain(notices)
 }
 
 /// Registers the handlers of `okno.v1.ExchangeService`.
@@ -114,7 +114,7 @@ async fn ask_channels(
     let target = case_ref(&message.case_id)?;
     required("code", &message.code)?;
     let command = Command::Ask { code: message.code, bodies: bodies_from(message.bodies)? };
-    let (asking, state, meta) = backend.ask_command(&context, request, target, command).await?;
+    let (asking, state, meta) = backend.request_command(&context, request, target, command).await?;
     Ok(v1::AskChannelsResponse { asking, state, meta })
 }
 
@@ -126,7 +126,7 @@ async fn give_up_ask(
 ) -> Result<v1::GiveUpAskResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     let command = Command::GiveUpAsk { asking: message.asking };
-    let (_, state, meta) = backend.ask_command(&context, request, target, command).await?;
+    let (_, state, meta) = backend.request_command(&context, request, target, command).await?;
     Ok(v1::GiveUpAskResponse { state, meta })
 }
 
@@ -136,10 +136,10 @@ async fn list_exchanges(
     message: v1::ListExchangesRequest,
 ) -> Result<v1::ListExchangesResponse, Failure> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let case = &read.value;
-    let askings = case.askings().map(|asking| v1::CaseAsking {
+    let askings = case.request_groups().map(|asking| v1::CaseAsking {
         number: asking.number,
         code: asking.code.clone(),
         wait: asking.wait.name().to_owned(),
@@ -149,7 +149,7 @@ async fn list_exchanges(
         state: asking.state.name().to_owned(),
         asked_at: timestamp(asking.asked_ms),
     });
-    let letters = case.letters().map(|letter| v1::CaseLetter {
+    let letters = case.inbound_messages().map(|letter| v1::CaseLetter {
         number: letter.number,
         channel: letter.channel.clone(),
         outside_id: letter.letter.outside_id.clone(),
@@ -174,7 +174,7 @@ async fn get_message_body(
 ) -> Result<v1::GetMessageBodyResponse, Failure> {
     let id = case_ref(&message.case_id)?.id;
     let wanted = channels::convert::body_from("body", message.body)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     if !bodies_of(&read.value).any(|own| *own == wanted) {
         return Err(Failure::field(
@@ -184,7 +184,7 @@ async fn get_message_body(
         ));
     }
     // A body that does not match its hash is corrupt, and reading it quarantines the node.
-    let body = backend.body_bytes(&wanted)?.ok_or_else(body_forgotten)?;
+    let body = backend.body_bytes(&wanted)?.ok_or_else(body_expired)?;
     Ok(v1::GetMessageBodyResponse {
         body,
         sha256: Bytes::copy_from_slice(&wanted.sha256),

@@ -2,7 +2,7 @@
 
 pub mod store;
 
-use self::store::{Content, Known, id_of};
+use self::store::{FileInfo, RangeReader, id_of};
 use crate::{
     backend::{Backend, WriteRequest},
     failure::{Failure, Language},
@@ -20,33 +20,33 @@ use tokio_stream::wrappers::ReceiverStream;
 use tonic::Status;
 
 /// The interval of keep-alive messages to a caller whose file is still being fetched from another node.
-const SIGN_OF_LIFE: Duration = Duration::from_secs(5);
+const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(5);
 /// A download is cut off if the caller reads nothing for this long. The caller can resume from its last
 /// offset.
-const TAKEN_WITHIN: Duration = Duration::from_secs(120);
+const SEND_TIMEOUT: Duration = Duration::from_secs(120);
 
-type Sent = Result<v1::GetFileContentResponse, Status>;
+type ContentItem = Result<v1::GetFileContentResponse, Status>;
 
 async fn known(
     backend: &Arc<Backend>,
     context: &CallContext,
     (id, read, carried): (&str, Option<&v1::ReadOptions>, Option<v1::CarriedMessage>),
-) -> Result<Known, Failure> {
+) -> Result<FileInfo, Failure> {
     let id = FileId(id_of(id)?);
-    backend.read_point(context, read).await?;
+    backend.read_barrier(context, read).await?;
     match carried {
-        Some(carried) => backend.file_carried(context, id, carried).await,
+        Some(carried) => backend.leased_attachment(context, id, carried).await,
         None => backend.file_readable(context, id).await,
     }
 }
 
 /// Streams the content to the caller. Returns `None` if the caller has disconnected or is too slow.
-async fn send(mut content: Content, to: &mpsc::Sender<Sent>, language: Language) -> Option<()> {
+async fn send(mut content: RangeReader, to: &mpsc::Sender<ContentItem>, language: Language) -> Option<()> {
     loop {
         let offset = content.offset;
         let mut next = std::pin::pin!(content.next());
         let piece = loop {
-            match timeout(SIGN_OF_LIFE, &mut next).await {
+            match timeout(KEEPALIVE_INTERVAL, &mut next).await {
                 Ok(piece) => break piece,
                 Err(_) if to.is_closed() => return None,
                 Err(_) => drop(to.try_send(Ok(v1::GetFileContentResponse { offset, ..Default::default() }))),
@@ -55,11 +55,11 @@ async fn send(mut content: Content, to: &mpsc::Sender<Sent>, language: Language)
         match piece {
             Ok(Some(data)) => {
                 let piece = v1::GetFileContentResponse { file: None, offset, data };
-                timeout(TAKEN_WITHIN, to.send(Ok(piece))).await.ok()?.ok()?;
+                timeout(SEND_TIMEOUT, to.send(Ok(piece))).await.ok()?.ok()?;
             }
             Ok(None) => return Some(()),
             Err(failure) => {
-                return timeout(TAKEN_WITHIN, to.send(Err(failure.status(language)))).await.ok()?.ok();
+                return timeout(SEND_TIMEOUT, to.send(Err(failure.status(language)))).await.ok()?.ok();
             }
         }
     }
@@ -110,14 +110,14 @@ async fn get_file_content(
     backend: Arc<Backend>,
     context: CallContext,
     message: v1::GetFileContentRequest,
-) -> Result<ReceiverStream<Sent>, Failure> {
+) -> Result<ReceiverStream<ContentItem>, Failure> {
     let known = known(&backend, &context, (&message.id, message.read.as_ref(), message.carried)).await?;
     let (file, entity) = (Some(file_ref(&known.file)), known.file.id.entity());
-    let content = Content::new(backend.clone(), known, message.offset, message.length)?;
+    let content = RangeReader::new(backend.clone(), known, message.offset, message.length)?;
     backend.record_read(&context, &entity.to_string())?;
     // One slot is reserved for the error that explains why a stream was cut off.
     let (to, stream) = mpsc::channel(3);
-    let last = to.clone().try_reserve_owned().map_err(|_| crate::backend::wrong_reply())?;
+    let last = to.clone().try_reserve_owned().map_err(|_| crate::backend::unexpected_reply())?;
     drop(to.try_send(Ok(v1::GetFileContentResponse { file, offset: message.offset, ..Default::default() })));
     tokio::spawn(async move {
         let cut = match backend.stop.run_until_cancelled(send(content, &to, context.language)).await {

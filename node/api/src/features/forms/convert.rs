@@ -3,7 +3,7 @@
 use crate::{
     failure::{Failure, Language},
     features::{
-        cases::history::{EventText, told},
+        cases::history::{EventText, event_text},
         scans::convert::file_ref,
     },
     wire::{Converted, actor, required, timestamp},
@@ -29,8 +29,9 @@ pub fn form_from(code: &str) -> Converted<Form> {
 /// Decodes an uploaded template file. Line endings are normalized, so that saving the file in another editor
 /// does not change the template.
 pub fn template_from(bytes: &[u8]) -> Converted<String> {
-    let text = okno_settings::decode_text(bytes)
-        .map_err(|told| Failure::field("template", "текст не читается: сохраните файл в UTF-8", &told))?;
+    let text = okno_settings::decode_text(bytes).map_err(|message| {
+        Failure::field("template", "текст не читается: сохраните файл в UTF-8", &message)
+    })?;
     if text.trim().is_empty() || text.contains('\0') {
         return Err(Failure::field("template", "ожидается текст шаблона", "expected the text of a template"));
     }
@@ -81,7 +82,7 @@ pub fn print(print: &Print) -> v1::CasePrint {
 
 /// Describes a print for the case's history. The details include the file digests, so that a third party can
 /// verify which content was meant.
-pub(crate) fn tell(print: &Print, language: Language) -> EventText {
+pub(crate) fn describe(print: &Print, language: Language) -> EventText {
     let code = print.sheet.form.as_str();
     let (russian, english) = Form::parse(code).map_or((code, code), |form| form.names());
     let signed = print.signed.last();
@@ -100,5 +101,5 @@ pub(crate) fn tell(print: &Print, language: Language) -> EventText {
         ("file", print.sheet.file.id.to_string()),
         ("signed", signed.map(|scan| scan.id.to_string()).unwrap_or_default()),
     ];
-    told(kind, language, russian, english, details)
+    event_text(kind, language, russian, english, details)
 }

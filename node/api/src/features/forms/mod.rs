@@ -8,7 +8,7 @@ pub(crate) mod sheets;
 
 use self::convert::{form_from, template_from, template_invalid};
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::{Failure, Language},
     middleware::CallContext,
     node_backend::NodeBackend,
@@ -41,7 +41,7 @@ pub(crate) fn now(backend: &Backend, context: &CallContext) -> Stamp {
     }
 }
 
-fn bounded<const N: usize>(texts: [(&str, &str); N]) -> Result<(), Failure> {
+fn check_lengths<const N: usize>(texts: [(&str, &str); N]) -> Result<(), Failure> {
     texts
         .into_iter()
         .try_for_each(|(field, text)| expect_len(field, text, TEXT_MAX))
@@ -51,7 +51,7 @@ fn bounded<const N: usize>(texts: [(&str, &str); N]) -> Result<(), Failure> {
 impl Backend {
     /// Fails unless the caller is an administrator. Only administrators may make a node run a template of
     /// their choice.
-    pub(crate) fn keeps_forms(&self, context: &CallContext) -> Result<(), Failure> {
+    pub(crate) fn expect_administrator(&self, context: &CallContext) -> Result<(), Failure> {
         let caller = context.caller();
         let role = self.query.world().directory.person(&caller.id).map(|person| person.role);
         if caller.kind == Kind::Admin || role == Some(Role::Administrator) {
@@ -62,7 +62,7 @@ impl Backend {
     }
 
     /// Resolves a user-typed service code against the catalogue. An empty code stays empty.
-    fn service_named(&self, code: &str) -> Result<String, Failure> {
+    fn resolve_service(&self, code: &str) -> Result<String, Failure> {
         let catalogue = self.query.world().catalogue.clone();
         let plain = typed::code(code);
         if plain.is_empty() {
@@ -78,7 +78,7 @@ impl Backend {
     }
 
     /// Resolves a request's form and service codes, which together identify a template.
-    fn template_named(&self, form: &str, service: &str) -> Result<(Form, String), Failure> {
+    fn resolve_template(&self, form: &str, service: &str) -> Result<(Form, String), Failure> {
         let form = form_from(form)?;
         if form != Form::Application && !service.trim().is_empty() {
             return Err(Failure::field(
@@ -87,21 +87,21 @@ impl Backend {
                 "only the application has templates by service",
             ));
         }
-        Ok((form, self.service_named(service)?))
+        Ok((form, self.resolve_service(service)?))
     }
 
     /// Decodes an uploaded template and renders it with example data. Returns the template text and the
     /// sheet.
-    async fn template_tried(
+    async fn preview_template(
         &self,
         context: &CallContext,
         form: Form,
         saved: &[u8],
     ) -> Result<(String, String), Failure> {
-        self.keeps_forms(context)?;
+        self.expect_administrator(context)?;
         let text = template_from(saved)?;
-        let tried = self.press.run(move || form.preview(&text).map(|sheet| (text, sheet))).await?;
-        tried.map_err(|error| template_invalid(&error))
+        let preview = self.form_renderer.run(move || form.preview(&text).map(|sheet| (text, sheet))).await?;
+        preview.map_err(|error| template_invalid(&error))
     }
 
     async fn form_command(
@@ -116,13 +116,13 @@ impl Backend {
             .await?
         {
             (Reply::Version(version), meta) => Ok((version, meta)),
-            (Reply::None, _) => Err(wrong_reply()),
+            (Reply::None, _) => Err(unexpected_reply()),
         }
     }
 
     /// Resolves an office code, and checks that the calling person or device belongs to that office.
-    async fn office_printed_in(&self, context: &CallContext, office: &str) -> Result<String, Failure> {
-        let office = self.office_typed(office);
+    async fn caller_office(&self, context: &CallContext, office: &str) -> Result<String, Failure> {
+        let office = self.resolve_office(office);
         self.expect_office(context, &office).await?;
         let (caller, directory) = (context.caller(), self.query.world().directory.clone());
         let id = caller.id.to_string();
@@ -157,7 +157,7 @@ async fn list_forms(
     context: CallContext,
     message: v1::ListFormsRequest,
 ) -> Result<v1::ListFormsResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
     let own = world.catalogue.services().map(|service| (Form::Application, service.code.as_str()));
     let mut forms = Vec::new();
@@ -179,8 +179,8 @@ async fn get_form(
     context: CallContext,
     message: v1::GetFormRequest,
 ) -> Result<v1::GetFormResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
-    let (form, service) = backend.template_named(&message.form, &message.service)?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let (form, service) = backend.resolve_template(&message.form, &message.service)?;
     let (meta, versions) = (backend.read_meta(), backend.form_versions(form, &service)?);
     let text = match message.version {
         None => backend.templates(form, &service)?.into_iter().next().map(|(.., text)| text),
@@ -205,7 +205,7 @@ async fn preview_form(
     message: v1::PreviewFormRequest,
 ) -> Result<v1::PreviewFormResponse, Failure> {
     let (template, sheet) =
-        backend.template_tried(&context, form_from(&message.form)?, &message.template).await?;
+        backend.preview_template(&context, form_from(&message.form)?, &message.template).await?;
     Ok(v1::PreviewFormResponse { sheet, template })
 }
 
@@ -216,9 +216,9 @@ async fn put_form(
     message: v1::PutFormRequest,
 ) -> Result<v1::PutFormResponse, Failure> {
     // Catch up before refusing, because this node may not have applied the service or the administrator yet.
-    backend.read_point(&context, None).await?;
-    let template = backend.template_named(&message.form, &message.service)?;
-    let (text, _) = backend.template_tried(&context, template.0, &message.template).await?;
+    backend.read_barrier(&context, None).await?;
+    let template = backend.resolve_template(&message.form, &message.service)?;
+    let (text, _) = backend.preview_template(&context, template.0, &message.template).await?;
     let command = Command::Put { text: Content(text.into_bytes()), note: message.note, seen: message.seen };
     let (version, meta) = backend.form_command(&context, request, template, command).await?;
     Ok(v1::PutFormResponse { meta, version })
@@ -230,8 +230,8 @@ async fn reset_form(
     request: WriteRequest,
     message: v1::ResetFormRequest,
 ) -> Result<v1::ResetFormResponse, Failure> {
-    backend.read_point(&context, None).await?;
-    let template = backend.template_named(&message.form, &message.service)?;
+    backend.read_barrier(&context, None).await?;
+    let template = backend.resolve_template(&message.form, &message.service)?;
     let (version, meta) = backend.form_command(&context, request, template, Command::Reset).await?;
     Ok(v1::ResetFormResponse { meta, version })
 }
@@ -242,8 +242,8 @@ async fn render_ticket(
     message: v1::RenderTicketRequest,
 ) -> Result<v1::RenderTicketResponse, Failure> {
     let v1::RenderTicketRequest { office, number, service, ahead, taken_at } = message;
-    bounded([("number", &number), ("service", &service), ("ahead", &ahead)])?;
-    let office = backend.office_printed_in(&context, &office).await?;
+    check_lengths([("number", &number), ("service", &service), ("ahead", &ahead)])?;
+    let office = backend.caller_office(&context, &office).await?;
     let directory = backend.query.world().directory.clone();
     let taken_ms = taken_at.map_or(now(&backend, &context).at_ms, |time| time.seconds.saturating_mul(1_000));
     let ticket = data::Ticket {
@@ -262,9 +262,9 @@ async fn render_consultation(
     context: CallContext,
     message: v1::RenderConsultationRequest,
 ) -> Result<v1::RenderConsultationResponse, Failure> {
-    bounded([("note", &message.note)])?;
-    let office = backend.office_printed_in(&context, &message.office).await?;
-    let (service, world) = (backend.service_named(&message.service)?, backend.query.world());
+    check_lengths([("note", &message.note)])?;
+    let office = backend.caller_office(&context, &message.office).await?;
+    let (service, world) = (backend.resolve_service(&message.service)?, backend.query.world());
     let consultation = data::Consultation {
         office: sheets::office(&world.directory, &office),
         number: if message.number == 0 { String::new() } else { message.number.to_string() },

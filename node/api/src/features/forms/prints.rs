@@ -10,9 +10,9 @@ use super::{
     now, sheets,
 };
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
-    features::{cases::case_ref, files::store::ON_ITS_WAY, scans::convert::file_id},
+    features::{cases::case_ref, files::store::IN_TRANSIT, scans::convert::file_id},
     middleware::CallContext,
 };
 use okno_domain::{
@@ -39,7 +39,7 @@ use std::{
 
 /// The longest that a visitor waits for a receipt to be stored, capped at half of the call's remaining time.
 /// After that, the receipt is returned without being stored.
-const KEPT_WITHIN: Duration = Duration::from_secs(5);
+const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Returns the event that `form` confirms, if any.
 const fn confirmed_by(form: Form, note: &str) -> Option<Confirms<'_>> {
@@ -63,11 +63,12 @@ impl Backend {
         let none =
             || Failure::field("original", "такого сообщения у дела нет", "expected a message of this case");
         let body = body.ok_or_else(none)?;
-        let bytes = self.body_bytes(body)?.ok_or_else(|| self.platform.absent(none()))?;
-        let steers = |sign: char| sign.is_control() && !sign.is_whitespace();
+        let bytes = self.body_bytes(body)?.ok_or_else(|| self.platform.not_found(none()))?;
+        let is_control = |ch: char| ch.is_control() && !ch.is_whitespace();
         let text = okno_settings::decode_text(&bytes).ok();
-        let text = text
-            .filter(|text| !text.trim().is_empty() && !text.contains(steers) && !text.starts_with("%PDF"));
+        let text = text.filter(|text| {
+            !text.trim().is_empty() && !text.contains(is_control) && !text.starts_with("%PDF")
+        });
         let text = text.ok_or_else(|| {
             Failure::field(
                 "original",
@@ -90,20 +91,20 @@ impl Backend {
         if files().map(|file| file.pages as usize).sum::<usize>() > PAGES_MAX {
             return Err(Failure::Refused(refuse(CASE_LIMIT).with("pages", format!("at most {PAGES_MAX}"))));
         }
-        let turns: BTreeMap<_, _> = scan.shown().map(|(id, page, turn)| ((id, page), turn)).collect();
+        let rotations: BTreeMap<_, _> = scan.displayed().map(|(id, page, turn)| ((id, page), turn)).collect();
         let pages = files().flat_map(|file| (1..=file.pages).map(|page| (file.id, page)));
         Ok(data::Original {
             name: format!("{name} {}", document.reference).trim_end().to_owned(),
             sha256: files().map(|file| file.id.to_string()).collect::<Vec<_>>().join(" "),
             pages: pages
-                .map(|page| page_address(page, turns.get(&page).copied().unwrap_or_default()))
+                .map(|page| page_address(page, rotations.get(&page).copied().unwrap_or_default()))
                 .collect(),
             ..Default::default()
         })
     }
 
-    fn original(&self, case: &Case, told: v1::CopyOriginal) -> Result<data::Original, Failure> {
-        let v1::CopyOriginal { of, extract, signer, certificate, valid } = told;
+    fn original(&self, case: &Case, requested: v1::CopyOriginal) -> Result<data::Original, Failure> {
+        let v1::CopyOriginal { of, extract, signer, certificate, valid } = requested;
         for (field, text) in [("signer", &signer), ("certificate", &certificate), ("valid", &valid)] {
             expect_len(&format!("original.{field}"), text, LINE_MAX).map_err(Failure::Refused)?;
         }
@@ -115,7 +116,7 @@ impl Backend {
                 self.text_original(subject, exchange.and_then(|exchange| exchange.answer.as_ref()))?
             }
             Some(Of::Letter(number)) => {
-                let letter = case.letters().find(|one| one.number == number).map(|one| &one.letter);
+                let letter = case.inbound_messages().find(|one| one.number == number).map(|one| &one.letter);
                 self.text_original(
                     letter.map_or("", |letter| &letter.subject),
                     letter.map(|letter| &letter.body),
@@ -147,16 +148,16 @@ impl Backend {
     }
 
     /// Stores a sheet, with a timeout that leaves time to respond without storing it.
-    async fn keep_soon(
+    async fn store_with_timeout(
         self: &Arc<Self>,
         context: &CallContext,
         office: &str,
         form: Form,
         html: &str,
     ) -> Result<FileRef, Failure> {
-        let within = KEPT_WITHIN.min(context.deadline.saturating_duration_since(Instant::now()) / 2);
-        let kept = tokio::time::timeout(within, self.keep_sheet(context, office, form, html)).await;
-        kept.unwrap_or_else(|_| Err(Failure::exhausted("OVERLOADED", "the sheet was not kept in time")))
+        let within = STORE_TIMEOUT.min(context.deadline.saturating_duration_since(Instant::now()) / 2);
+        let stored = tokio::time::timeout(within, self.store_sheet(context, office, form, html)).await;
+        stored.unwrap_or_else(|_| Err(Failure::exhausted("OVERLOADED", "the sheet was not kept in time")))
     }
 
     pub(crate) async fn print_command(
@@ -168,7 +169,7 @@ impl Backend {
     ) -> Result<(Arc<Print>, Option<v1::WriteMeta>), Failure> {
         match self.command_to::<Case>(context, request, case, command).await? {
             (Reply::Printed(print), meta) => Ok((print, meta)),
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 }
@@ -184,7 +185,7 @@ pub(crate) async fn print(
         return Err(Failure::field("form", "этот бланк не относится к делу", "expected a form of a case"));
     }
     expect_len("note", &message.note, TEXT_MAX).map_err(Failure::Refused)?;
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     let case = backend.readable_case(&context, &target.id)?.value;
     let (office, world) = (&case.head().office, backend.query.world());
     backend.expect_officer(&context, &case)?;
@@ -199,13 +200,13 @@ pub(crate) async fn print(
     let filled = sheets::case(&case, &world.catalogue, &world.directory);
     let applicants = sha256(&serde_json::to_vec(&filled.applicants).unwrap_or_default());
     let current = |print: &&Print| print.sheet.form == form.code() && print.sheet.applicants == applicants;
-    let (mut unread, mut once) = (None, message.once);
+    let (mut read_failure, mut once) = (None, message.once);
     if let Some(known) = case.prints().rfind(current).filter(|_| message.once) {
         match backend.sheet(&context, known.sheet.file.id).await {
             Ok(sheet) => return Ok(answer(None, sheet, known)),
             // The sheet was printed through the cluster and the link is now down, so render it again.
             Err(failure) if failure.reason() == LINE_NEEDED.code => once = false,
-            Err(failure) if awaited => unread = Some(failure),
+            Err(failure) if awaited => read_failure = Some(failure),
             Err(failure) => return Err(failure),
         }
     }
@@ -214,7 +215,7 @@ pub(crate) async fn print(
     let window = world.directory.window_of(&request.workstation).filter(|window| window.office == *office);
     stamp.window = window.map(|window| window.number.clone()).unwrap_or_default();
     let mut data = data::Case {
-        status_address: backend.press.status_address(),
+        status_address: backend.form_renderer.status_address(),
         printed: sheets::act(&world.directory, office, &stamp),
         note: message.note.trim().to_owned(),
         ..filled
@@ -233,19 +234,19 @@ pub(crate) async fn print(
         )));
     }
     let mut shows = Vec::new();
-    if let Some(told) = (form == Form::PaperCopy).then(|| message.original.unwrap_or_default()) {
-        if let Some(Of::Document(number)) = told.of {
+    if let Some(requested) = (form == Form::PaperCopy).then(|| message.original.unwrap_or_default()) {
+        if let Some(Of::Document(number)) = requested.of {
             shows.extend(case.scan(number).iter().flat_map(|scan| &scan.files).map(|file| file.id));
         }
-        data.original = backend.original(&case, told)?;
+        data.original = backend.original(&case, requested)?;
     }
     let rendered = backend.render_form(form, &case.head().service, data).await?;
-    let kept = match unread {
+    let stored = match read_failure {
         Some(failure) => Err(failure),
-        None if awaited => backend.keep_soon(&context, office, form, &rendered.html).await,
-        None => backend.keep_sheet(&context, office, form, &rendered.html).await,
+        None if awaited => backend.store_with_timeout(&context, office, form, &rendered.html).await,
+        None => backend.store_sheet(&context, office, form, &rendered.html).await,
     };
-    let file = match kept {
+    let file = match stored {
         Ok(file) => file,
         Err(failure) if awaited => {
             let not_kept = failure.reason().to_owned();
@@ -271,7 +272,7 @@ pub(crate) async fn print(
         recorded if recorded == id => rendered.html,
         recorded => match backend.sheet(&context, recorded).await {
             // The recorded sheet is on the other side of the office's link.
-            Err(failure) if awaited && [LINE_NEEDED.code, ON_ITS_WAY].contains(&failure.reason()) => {
+            Err(failure) if awaited && [LINE_NEEDED.code, IN_TRANSIT].contains(&failure.reason()) => {
                 let not_kept = failure.reason().to_owned();
                 return Ok(v1::PrintCaseFormResponse { meta, sheet: rendered.html, not_kept, print: None });
             }
@@ -287,7 +288,7 @@ pub(crate) async fn list(
     message: v1::ListPrintsRequest,
 ) -> Result<v1::ListPrintsResponse, Failure> {
     let target = case_ref(&message.case_id)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let case = backend.readable_case(&context, &target.id)?;
     let prints = case.value.prints().map(convert::print).collect();
     Ok(v1::ListPrintsResponse { meta: backend.read_meta_at(case.applied_index), prints })
@@ -299,7 +300,7 @@ pub(crate) async fn get(
     message: v1::GetSheetRequest,
 ) -> Result<v1::GetSheetResponse, Failure> {
     let id = file_id("file", &message.file)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, sheet) = (backend.read_meta(), backend.sheet(&context, id).await?);
     backend.record_read(&context, &id.entity().to_string())?;
     Ok(v1::GetSheetResponse { meta, sheet })
@@ -312,7 +313,7 @@ pub(crate) async fn attach_signed(
     message: v1::AttachSignedSheetRequest,
 ) -> Result<v1::AttachSignedSheetResponse, Failure> {
     let (target, named) = (case_ref(&message.case_id)?, message.file.unwrap_or_default());
-    let scan = Box::new(backend.file_named(&context, &named.id, &named.name).await?);
+    let scan = Box::new(backend.resolve_file(&context, &named.id, &named.name).await?);
     let command = Command::AttachSigned { print: message.print, scan };
     let (print, meta) = backend.print_command(&context, request, target, command).await?;
     Ok(v1::AttachSignedSheetResponse { meta, print: Some(convert::print(&print)) })

@@ -21,22 +21,22 @@ use tokio::sync::Semaphore;
 /// The maximum number of sheets rendered at once. Each may use 16 MB, and a core for tens of milliseconds.
 const RENDERING_MAX: usize = 2;
 /// The longest wait for a rendering slot. After that the call fails, and the caller tries another node.
-const TURN_WITHIN: Duration = Duration::from_secs(2);
+const SLOT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs form templates with bounded concurrency, and holds the status page address that is printed on forms.
-pub struct Press {
-    turns: Arc<Semaphore>,
+pub struct FormRenderer {
+    slots: Arc<Semaphore>,
     /// The URL at which applicants check the status of their cases. It is empty if the node knows no web
     /// address.
     status_address: ArcSwap<String>,
 }
 
-impl Press {
+impl FormRenderer {
     /// Creates a renderer. `addresses` are the web addresses of all nodes, and the first is used for the
     /// status page.
     pub fn new(addresses: &[String]) -> Self {
         Self {
-            turns: Arc::new(Semaphore::new(RENDERING_MAX)),
+            slots: Arc::new(Semaphore::new(RENDERING_MAX)),
             status_address: ArcSwap::from_pointee(
                 addresses.first().map(|address| format!("{address}/status")).unwrap_or_default(),
             ),
@@ -57,13 +57,13 @@ impl Press {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Failure> {
-        let turn = tokio::time::timeout(TURN_WITHIN, self.turns.clone().acquire_owned()).await;
-        let Ok(Ok(turn)) = turn else {
+        let permit = tokio::time::timeout(SLOT_TIMEOUT, self.slots.clone().acquire_owned()).await;
+        let Ok(Ok(permit)) = permit else {
             return Err(Failure::exhausted("OVERLOADED", "too many forms are being printed"));
         };
         let done = tokio::task::spawn_blocking(move || {
             // The work holds the permit, because it keeps using a core even if the caller disconnects.
-            let _turn = turn;
+            let _turn = permit;
             work()
         });
         done.await.map_err(|error| Failure::Internal { detail: format!("rendering a form: {error}") })
@@ -95,7 +95,7 @@ impl Backend {
     pub fn form_versions(&self, form: Form, service: &str) -> Result<Vec<Version>, Failure> {
         let id = form_ref(form.code(), service).id;
         let found = self.query.snapshot().and_then(|view| view.entity::<form::Form>(&id));
-        let found = found.map_err(|error| self.unreadable(error))?;
+        let found = found.map_err(|error| self.storage_failure(error))?;
         Ok(found.map(|found| found.value.versions().to_vec()).unwrap_or_default())
     }
 
@@ -144,20 +144,20 @@ impl Backend {
             }
             render_html(form.shipped(), &data).map(|html| Rendered { html, version: 0, of_service: false })
         };
-        self.press.run(render).await?.map_err(|error| template_invalid(&error))
+        self.form_renderer.run(render).await?.map_err(|error| template_invalid(&error))
     }
 
     /// Stores a sheet as a file that the office's officers may read. Requires feature level 6.
-    pub async fn keep_sheet(
+    pub async fn store_sheet(
         self: &Arc<Self>,
         context: &CallContext,
         office: &str,
         form: Form,
         html: &str,
     ) -> Result<FileRef, Failure> {
-        self.needs_level(context, level::PAPERS).await?;
+        self.require_level(context, level::DOCUMENTS).await?;
         let name = format!("{}.html", form.names().0);
-        self.keep_file(context, office, &name, Media::Html, html.as_bytes().to_vec()).await
+        self.store_file(context, office, &name, Media::Html, html.as_bytes().to_vec()).await
     }
 
     /// Renders a form and stores it. The entity that receives the file in a command must hold a reference to
@@ -170,7 +170,7 @@ impl Backend {
         data: impl Serialize + Send + 'static,
     ) -> Result<Printed, Failure> {
         let Rendered { html, version, .. } = self.render_form(form, "", data).await?;
-        let file = self.keep_sheet(context, office, form, &html).await?;
+        let file = self.store_sheet(context, office, form, &html).await?;
         Ok(Printed { html, version, file })
     }
 }

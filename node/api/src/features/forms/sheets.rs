@@ -53,7 +53,7 @@ pub fn act(directory: &Directory, office: &str, stamp: &Stamp) -> data::Act {
 }
 
 fn term(term: Term) -> String {
-    let words = match term.kind {
+    let units = match term.kind {
         DayKind::Working => ["рабочий день", "рабочих дня", "рабочих дней"],
         DayKind::Calendar => ["календарный день", "календарных дня", "календарных дней"],
     };
@@ -63,7 +63,7 @@ fn term(term: Term) -> String {
         (_, 2..=4) => 1,
         _ => 2,
     };
-    format!("{} {}", term.days, words[form])
+    format!("{} {}", term.days, units[form])
 }
 
 /// Returns a service's details. A service that is no longer in the catalogue is shown by its code.
@@ -90,8 +90,8 @@ pub fn service(catalogue: &Catalogue, code: &str) -> data::Service {
 }
 
 /// Returns the documents that a service requires.
-pub fn needed(service: &catalogue::Service) -> Vec<data::Needed> {
-    let needed = |kind: &catalogue::DocumentKind| data::Needed {
+pub fn needed(service: &catalogue::Service) -> Vec<data::RequiredDocument> {
+    let needed = |kind: &catalogue::DocumentKind| data::RequiredDocument {
         name: kind.name.ru.clone(),
         form: String::from(match kind.form {
             catalogue::DocumentForm::Original => "оригинал",
@@ -114,7 +114,7 @@ fn joined<const N: usize>(parts: [String; N]) -> String {
 }
 
 /// Prefixes `text` with `word`, or returns an empty string if `text` is empty.
-fn with(word: &str, text: &str) -> String {
+fn prefixed(word: &str, text: &str) -> String {
     if text.is_empty() { String::new() } else { format!("{word} {text}") }
 }
 
@@ -129,15 +129,18 @@ fn identity(document: Option<&IdentityDocument>) -> String {
         _ => "документ",
     };
     let issued = joined([day(document.issued_on), document.issued_by.clone()]);
-    joined([with(kind, format!("{} {}", document.series, document.number).trim()), with("выдан", &issued)])
+    joined([
+        prefixed(kind, format!("{} {}", document.series, document.number).trim()),
+        prefixed("выдан", &issued),
+    ])
 }
 
 fn power(power: &PowerOfAttorney) -> String {
     joined([
-        format!("доверенность {}", with("№", &power.number)).trim().to_owned(),
-        with("от", &day(power.issued_on)),
-        with("действует по", &day(power.valid_until)),
-        with("удостоверил(а)", &power.certified_by),
+        format!("доверенность {}", prefixed("№", &power.number)).trim().to_owned(),
+        prefixed("от", &day(power.issued_on)),
+        prefixed("действует по", &day(power.valid_until)),
+        prefixed("удостоверил(а)", &power.certified_by),
     ])
 }
 
@@ -148,9 +151,9 @@ fn party(name: String, contact: &Contact) -> data::Party {
 
 fn applicant(applicant: &Applicant) -> data::Applicant {
     let name = applicant.display_name();
-    let alone = |party| (party, data::Party::default(), String::new());
+    let unrepresented = |party| (party, data::Party::default(), String::new());
     let (party, representative, acts_by) = match applicant {
-        Applicant::Person(person) => alone(data::Party {
+        Applicant::Person(person) => unrepresented(data::Party {
             birth_date: day(person.birth_date),
             birth_place: person.birth_place.clone(),
             identity: identity(person.identity.as_ref()),
@@ -158,14 +161,14 @@ fn applicant(applicant: &Applicant) -> data::Applicant {
             inn: person.inn.clone(),
             ..party(name, &person.contact)
         }),
-        Applicant::ForeignPerson(person) => alone(data::Party {
+        Applicant::ForeignPerson(person) => unrepresented(data::Party {
             birth_date: day(person.birth_date),
             birth_place: person.birth_place.clone(),
             identity: identity(person.identity.as_ref()),
             snils: person.snils.clone(),
             ..party(name, &person.contact)
         }),
-        Applicant::SoleTrader(trader) => alone(data::Party {
+        Applicant::SoleTrader(trader) => unrepresented(data::Party {
             inn: trader.inn.clone(),
             ogrn: trader.ogrnip.clone(),
             ..party(name, &trader.contact)
@@ -231,7 +234,7 @@ pub fn case(case: &Case, catalogue: &Catalogue, directory: &Directory) -> data::
     let present: Vec<_> = case.documents().map(|document| document.kind.as_str()).collect();
     let missing =
         catalogue.service(&head.service).into_iter().flat_map(|own| own.missing_documents(&present));
-    let number = head.shown_number();
+    let number = head.public_number();
     let mut sheet = data::Case {
         office: office(directory, &head.office),
         number: number.map(|number| number.to_string()).unwrap_or_default(),
@@ -284,9 +287,9 @@ mod tests {
 
     #[test]
     fn days_are_counted_in_russian() {
-        let words = [1, 2, 11, 21, 30].map(|days| term(Term::working(days)));
+        let units = [1, 2, 11, 21, 30].map(|days| term(Term::working(days)));
         assert_eq!(
-            words,
+            units,
             ["1 рабочий день", "2 рабочих дня", "11 рабочих дней", "21 рабочий день", "30 рабочих дней"]
         );
     }

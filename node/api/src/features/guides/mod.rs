@@ -32,15 +32,15 @@ fn guide_id(catalogue: &Catalogue, service: &str) -> Result<String, Failure> {
     }
     let known = || catalogue.services().map(|service| service.code.as_str());
     let unknown = || Failure::Refused(with_known(refuse(SERVICE_UNKNOWN), "service", service, known()));
-    typed::meant(service, known()).map(str::to_owned).ok_or_else(unknown)
+    typed::resolve(service, known()).map(str::to_owned).ok_or_else(unknown)
 }
 
 /// Returns the articles that contain all search words. The service's name counts as part of each article.
-fn found<'a>(guide: &'a Guide, asked: &Asked, catalogue: &Catalogue) -> Vec<Article<'a>> {
+fn matching_articles<'a>(guide: &'a Guide, search: &Asked, catalogue: &Catalogue) -> Vec<Article<'a>> {
     let name = catalogue.service(guide.service()).map_or("", |service| &service.name.ru);
     let mut articles = guide::articles(&guide.head().text).unwrap_or_default();
     articles.retain(|article| {
-        asked.finds([name, article.title].into_iter().chain(article.lines.iter().copied()))
+        search.finds([name, article.title].into_iter().chain(article.lines.iter().copied()))
     });
     articles
 }
@@ -58,7 +58,7 @@ async fn put_guide(
     message: v1::PutGuideRequest,
 ) -> Result<v1::PutGuideResponse, Failure> {
     // Catch up before refusing an unknown service, because this node may lag.
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     let id = guide_id(&backend.query.world().catalogue, &message.service)?;
     let command = Command::Put { text: message.text, revision: message.revision };
     let target = EntityRef { kind: Kind::Guide, id };
@@ -71,12 +71,12 @@ async fn get_guide(
     context: CallContext,
     message: v1::GetGuideRequest,
 ) -> Result<v1::GetGuideResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
     let id = guide_id(&world.catalogue, &message.service)?;
-    let guide = match backend.long_read(|| backend.query.snapshot()?.entity::<Guide>(&id))? {
+    let guide = match backend.blocking_read(|| backend.query.snapshot()?.entity::<Guide>(&id))? {
         Some(read) => {
-            let articles = found(&read.value, &Asked::default(), &world.catalogue);
+            let articles = matching_articles(&read.value, &Asked::default(), &world.catalogue);
             v1::Guide { text: read.value.head().text.clone(), ..convert::guide(&read.value, articles) }
         }
         None => v1::Guide { service: if id == GENERAL { String::new() } else { id }, ..Default::default() },
@@ -92,15 +92,16 @@ async fn list_guides(
     let filter = message.search.as_bytes();
     let page = backend.page(&context, message.page_size, PAGE, filter, &message.page_token)?;
     let after = page.after.as_deref().map(cursor_from).transpose()?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
-    let asked = Asked::parse(&message.search).without_endings();
-    let (guides, next) = backend.long_read(|| {
-        let wanted = |guide: &Guide| !found(guide, &asked, &world.catalogue).is_empty();
+    let search = Asked::parse(&message.search).without_endings();
+    let (guides, next) = backend.blocking_read(|| {
+        let wanted = |guide: &Guide| !matching_articles(guide, &search, &world.catalogue).is_empty();
         let page = backend.query.snapshot()?.guides(after.as_ref(), page.size, wanted)?;
-        let told =
-            |(_, guide): &(String, Guide)| convert::guide(guide, found(guide, &asked, &world.catalogue));
-        Ok((page.items.iter().map(told).collect(), page.next))
+        let to_proto = |(_, guide): &(String, Guide)| {
+            convert::guide(guide, matching_articles(guide, &search, &world.catalogue))
+        };
+        Ok((page.items.iter().map(to_proto).collect(), page.next))
     })?;
     let next = next.map(|next| backend.next_page(&context, filter, &cursor_bytes(&next)));
     Ok(v1::ListGuidesResponse { meta, guides, next_page_token: next.unwrap_or_default() })

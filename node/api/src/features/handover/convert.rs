@@ -6,7 +6,7 @@ use crate::{
     features::{
         cases::{
             convert::{deadline, stamp_actor, summary},
-            history::{EventText, told},
+            history::{EventText, event_text},
         },
         scans::convert::file_ref,
     },
@@ -16,12 +16,12 @@ use okno_domain::{
     case::{
         Case, DocumentForm,
         handover::HandoverEvent,
-        inbox::Verdict,
+        inbox::ReviewResult,
         set::{Gap, Set, SetDocument},
     },
     catalogue::{Catalogue, Service},
     file::FileRef,
-    transfer::{Line, Purpose, Stands, State, Transfer},
+    transfer::{Line, LineStatus, Purpose, State, Transfer},
 };
 use okno_proto::v1;
 use serde_json::{Value, json};
@@ -41,16 +41,16 @@ pub const fn purpose(purpose: Purpose) -> v1::TransferPurpose {
     }
 }
 
-pub const fn stands(stands: Stands) -> v1::TransferLineState {
-    match stands {
-        Stands::Off => v1::TransferLineState::Unspecified,
-        Stands::Listed => v1::TransferLineState::Listed,
-        Stands::Out => v1::TransferLineState::Out,
-        Stands::ResultBack => v1::TransferLineState::ResultBack,
-        Stands::RefusalBack => v1::TransferLineState::RefusalBack,
-        Stands::PapersBack => v1::TransferLineState::PapersBack,
-        Stands::Returned => v1::TransferLineState::Returned,
-        Stands::Astray => v1::TransferLineState::Astray,
+pub const fn line_state(line_state: LineStatus) -> v1::TransferLineState {
+    match line_state {
+        LineStatus::Off => v1::TransferLineState::Unspecified,
+        LineStatus::Listed => v1::TransferLineState::Listed,
+        LineStatus::Out => v1::TransferLineState::Out,
+        LineStatus::ResultBack => v1::TransferLineState::ResultBack,
+        LineStatus::RefusalBack => v1::TransferLineState::RefusalBack,
+        LineStatus::PapersBack => v1::TransferLineState::PapersBack,
+        LineStatus::Returned => v1::TransferLineState::Returned,
+        LineStatus::Astray => v1::TransferLineState::Astray,
     }
 }
 
@@ -77,7 +77,7 @@ pub fn transfer(transfer: &Transfer) -> v1::Transfer {
         opened_by: root.opened.as_ref().and_then(stamp_actor),
         lines: Vec::new(),
         cases: count(lines.len()),
-        out: count(lines.iter().filter(|line| line.stands == Stands::Out).count()),
+        out: count(lines.iter().filter(|line| line.stands == LineStatus::Out).count()),
         print: transfer.print().map(|print| file_ref(&print.file)),
         handed_over_at: handed.and_then(|handed| timestamp(handed.stamp.at_ms)),
         given_by: handed.map(|handed| handed.given_by.clone()).unwrap_or_default(),
@@ -89,17 +89,22 @@ pub fn transfer(transfer: &Transfer) -> v1::Transfer {
 
 /// Returns the reason why a line's case was sent with an incomplete set. While the case is on this register,
 /// the case decides whether a reason was needed.
-pub fn excuse<'a>(transfer: &Transfer, line: &'a Line, case: &'a Case, catalogue: &Catalogue) -> &'a str {
+pub fn incomplete_reason<'a>(
+    transfer: &Transfer,
+    line: &'a Line,
+    case: &'a Case,
+    catalogue: &Catalogue,
+) -> &'a str {
     let own = case.placement().is_some_and(|placement| placement.transfer == transfer.id());
-    if own { case.excuse(catalogue) } else { &line.reason }
+    if own { case.incomplete_reason(catalogue) } else { &line.reason }
 }
 
 pub fn line(transfer: &Transfer, line: &Line, case: &Case, catalogue: &Catalogue) -> v1::TransferLine {
     v1::TransferLine {
         case: Some(summary(case)),
-        state: stands(line.stands).into(),
+        state: line_state(line.stands).into(),
         since: timestamp(line.since_ms),
-        reason: excuse(transfer, line, case, catalogue).to_owned(),
+        reason: incomplete_reason(transfer, line, case, catalogue).to_owned(),
         authority_deadline: case.head().due.as_ref().map(|due| deadline(&due.deadlines.execution)),
     }
 }
@@ -191,7 +196,7 @@ pub fn set_body(case: &Case, service: &Service, set: &Set, reason: &str) -> Vec<
     let body = json!({
         "format": 1,
         "case_id": case.id(),
-        "number": root.shown_number().map(|number| number.to_string()).unwrap_or_default(),
+        "number": root.public_number().map(|number| number.to_string()).unwrap_or_default(),
         "office": root.office,
         "service": service.code,
         "authority": service.authority,
@@ -207,40 +212,40 @@ pub fn set_body(case: &Case, service: &Service, set: &Set, reason: &str) -> Vec<
 pub fn review(case: &Case) -> Option<v1::ApplicationReview> {
     let review = case.review()?;
     let (refused, text, until) = match &review.verdict {
-        Verdict::PapersAsked { what, until } => (false, what, until.to_string()),
-        Verdict::Refused { reason } => (true, reason, String::new()),
+        ReviewResult::PapersAsked { what, until } => (false, what, until.to_string()),
+        ReviewResult::Refused { reason } => (true, reason, String::new()),
     };
     Some(v1::ApplicationReview {
         refused,
         text: text.clone(),
         until,
-        papers_came: case.papers_came(),
+        papers_came: case.documents_arrived(),
         time: timestamp(review.stamp.at_ms),
         actor: stamp_actor(&review.stamp),
     })
 }
 
-pub fn tell(event: &HandoverEvent, language: Language) -> EventText {
-    let lacking = |words: &str, reason: &str| match reason {
+pub fn describe(event: &HandoverEvent, language: Language) -> EventText {
+    let lacking = |label: &str, reason: &str| match reason {
         "" => String::new(),
-        reason => format!("; {words}: {reason}"),
+        reason => format!("; {label}: {reason}"),
     };
     let (incomplete_ru, incomplete_en) = ("комплект неполон", "the set is incomplete");
     match event {
         HandoverEvent::Placed(placement) => {
             let (russian, english) = match placement.stands {
-                Stands::Off | Stands::Astray => ("дело исключено", "the case was taken off"),
-                Stands::Listed => ("дело внесено", "the case was put on it"),
-                Stands::Out => ("комплект у ведомства", "the authority has the set"),
-                Stands::ResultBack => ("вернулся результат", "a result has come back"),
-                Stands::RefusalBack => ("вернулся отказ", "a refusal has come back"),
-                Stands::PapersBack => ("вернулись документы", "the papers have come back"),
-                Stands::Returned => {
+                LineStatus::Off | LineStatus::Astray => ("дело исключено", "the case was taken off"),
+                LineStatus::Listed => ("дело внесено", "the case was put on it"),
+                LineStatus::Out => ("комплект у ведомства", "the authority has the set"),
+                LineStatus::ResultBack => ("вернулся результат", "a result has come back"),
+                LineStatus::RefusalBack => ("вернулся отказ", "a refusal has come back"),
+                LineStatus::PapersBack => ("вернулись документы", "the papers have come back"),
+                LineStatus::Returned => {
                     ("результат возвращён в ведомство", "the result went back to the authority")
                 }
             };
-            let reason = if placement.stands == Stands::Listed { placement.reason.as_str() } else { "" };
-            told(
+            let reason = if placement.stands == LineStatus::Listed { placement.reason.as_str() } else { "" };
+            event_text(
                 "placed",
                 language,
                 format!("Реестр № {}: {russian}{}", placement.number, lacking(incomplete_ru, reason)),
@@ -252,7 +257,7 @@ pub fn tell(event: &HandoverEvent, language: Language) -> EventText {
                 ],
             )
         }
-        HandoverEvent::SetSent(sending) => told(
+        HandoverEvent::SetSent(sending) => event_text(
             "set_sent",
             language,
             format!("Комплект отправлен в электронном виде{}", lacking(incomplete_ru, &sending.reason)),
@@ -264,14 +269,14 @@ pub fn tell(event: &HandoverEvent, language: Language) -> EventText {
             ],
         ),
         HandoverEvent::Reviewed(review) => match &review.verdict {
-            Verdict::PapersAsked { what, until } => told(
+            ReviewResult::PapersAsked { what, until } => event_text(
                 "papers_asked",
                 language,
                 format!("У заявителя запрошены документы до {}: {what}", until.strftime("%d.%m.%Y")),
                 format!("papers were asked for until {until}: {what}"),
                 [("what", what.clone()), ("until", until.to_string())],
             ),
-            Verdict::Refused { reason } => told(
+            ReviewResult::Refused { reason } => event_text(
                 "application_refused",
                 language,
                 format!("Причина отказа в приёме: {reason}"),

@@ -3,7 +3,7 @@
 
 use super::{convert, sheet};
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     features::cases::{case_ref, case_unknown},
     middleware::CallContext,
@@ -15,9 +15,9 @@ use okno_domain::{
     case::Case,
     entity::{EntityRef, Kind},
     level,
-    number::{CaseNumber, NotANumber},
+    number::{CaseNumber, InvalidNumber},
     refusal::{CASE_NOT_ON_TRANSFER, TRANSFER_EXISTS, TRANSFER_UNKNOWN, refuse},
-    transfer::{Back, Command, Reply, Stands, Transfer, parse_id, transfer_id},
+    transfer::{AuthorityResponse, Command, LineStatus, Reply, Transfer, parse_id, transfer_id},
     typed,
 };
 use okno_proto::v1;
@@ -27,70 +27,70 @@ use std::{
     time::{Duration, Instant},
 };
 
-type Answer<T> = Result<T, Failure>;
+type ApiResult<T> = Result<T, Failure>;
 
 const PAGE: (u32, u32) = (25, 100);
 /// The number of consecutive register numbers that a call tries when concurrent calls take them first.
 const OPEN_TRIES: u32 = 8;
 /// The part of a call's deadline that is reserved for responding if the cases reply late.
-const ANSWER_WITHIN: Duration = Duration::from_millis(250);
+const RESPONSE_MARGIN: Duration = Duration::from_millis(250);
 
 fn unknown() -> Failure {
     Failure::Refused(refuse(TRANSFER_UNKNOWN))
 }
 
 /// Parses a user-typed register id into its canonical form.
-fn id_from(backend: &Backend, text: &str) -> Answer<String> {
+fn id_from(backend: &Backend, text: &str) -> ApiResult<String> {
     let typed = typed::code(required("transfer_id", text)?);
     let (office, n) = parse_id(&typed).ok_or_else(|| {
         Failure::field("transfer_id", "ожидается ОФИС:НОМЕР", "expected OFFICE:NUMBER, e.g. tikhaya:17")
     })?;
-    Ok(transfer_id(&backend.office_typed(office), n))
+    Ok(transfer_id(&backend.resolve_office(office), n))
 }
 
 impl Backend {
     /// Resolves an office code, and checks that the caller may read the office's cases. Call it after the
     /// read point.
-    pub(crate) async fn readable_office(&self, context: &CallContext, typed: &str) -> Answer<String> {
-        let office = self.office_typed(&typed::code(required("office", typed)?));
+    pub(crate) async fn readable_office(&self, context: &CallContext, typed: &str) -> ApiResult<String> {
+        let office = self.resolve_office(&typed::code(required("office", typed)?));
         self.expect_office(context, &office).await?;
         self.covers(context, &office)?;
         Ok(office)
     }
 
-    pub(crate) fn covers(&self, context: &CallContext, office: &str) -> Answer<()> {
+    pub(crate) fn covers(&self, context: &CallContext, office: &str) -> ApiResult<()> {
         self.check_scope(context, &self.scope(context)?, office)
     }
 
-    fn transfer(&self, id: &str) -> Answer<Transfer> {
+    fn transfer(&self, id: &str) -> ApiResult<Transfer> {
         let read = self.query.snapshot().and_then(|snapshot| snapshot.entity::<Transfer>(id));
-        Ok(read.map_err(|error| self.unreadable(error))?.ok_or_else(unknown)?.value)
+        Ok(read.map_err(|error| self.storage_failure(error))?.ok_or_else(unknown)?.value)
     }
 
     /// Returns a register if the caller may read it. Call it after the read point.
-    fn own_transfer(&self, context: &CallContext, id: &str) -> Answer<Transfer> {
+    fn readable_transfer(&self, context: &CallContext, id: &str) -> ApiResult<Transfer> {
         self.covers(context, parse_id(id).ok_or_else(unknown)?.0)?;
         self.transfer(id)
     }
 
-    pub(crate) fn stored_case(&self, id: &str) -> Answer<Case> {
-        Ok(self.query.case(id).map_err(|error| self.unreadable(error))?.ok_or_else(case_unknown)?.value)
+    pub(crate) fn stored_case(&self, id: &str) -> ApiResult<Case> {
+        Ok(self.query.case(id).map_err(|error| self.storage_failure(error))?.ok_or_else(case_unknown)?.value)
     }
 
     /// Finds a case in the caller's offices by its id, or by its typed or scanned number.
-    async fn case_typed(&self, context: &CallContext, text: &str) -> Answer<Case> {
+    async fn case_typed(&self, context: &CallContext, text: &str) -> ApiResult<Case> {
         required("case", text)?;
         let by = match (case_ref(text), text.trim().parse::<CaseNumber>()) {
             (Ok(target), _) => Ok(target.id),
             (_, Ok(number)) => Err(CaseFilter::Number(number)),
-            (_, Err(NotANumber::CheckDigit)) => {
+            (_, Err(InvalidNumber::CheckDigit)) => {
                 return Err(Failure::field(
                     "case",
                     "контрольная цифра не сходится: в номере ошибка",
                     "the check digit is wrong: there is a mistake in the number",
                 ));
             }
-            (_, Err(NotANumber::Form)) => {
+            (_, Err(InvalidNumber::Form)) => {
                 return Err(Failure::field(
                     "case",
                     "ожидается номер дела из 11 цифр",
@@ -98,12 +98,12 @@ impl Backend {
                 ));
             }
         };
-        self.read_point(context, None).await?;
+        self.read_barrier(context, None).await?;
         let case = match by {
             Ok(id) => self.stored_case(&id)?,
             Err(filter) => {
                 let found =
-                    self.query.list_cases(&filter, None, 1).map_err(|error| self.unreadable(error))?;
+                    self.query.list_cases(&filter, None, 1).map_err(|error| self.storage_failure(error))?;
                 found.cases.into_iter().next().ok_or_else(case_unknown)?.value
             }
         };
@@ -116,18 +116,19 @@ pub async fn open(
     backend: Arc<NodeBackend>,
     context: CallContext,
     mut message: v1::OpenTransferRequest,
-) -> Answer<v1::OpenTransferResponse> {
+) -> ApiResult<v1::OpenTransferResponse> {
     let meta = message.meta.take();
     let authority = typed::code(required("authority", &message.authority)?);
     let command = Command::Open { authority, purpose: convert::purpose_from(message.purpose)? };
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     let office = backend.readable_office(&context, &message.office).await?;
-    let newest = backend.long_read(|| backend.query.snapshot()?.transfers(&office, false, u32::MAX, 1))?;
+    let newest =
+        backend.blocking_read(|| backend.query.snapshot()?.transfers(&office, false, u32::MAX, 1))?;
     let last = newest.first().and_then(|transfer| parse_id(transfer.id())).map_or(0, |(_, n)| n);
     for n in 1..=OPEN_TRIES {
         let request = WriteRequest::of(&context, meta.clone(), &message)?;
         let id = transfer_id(&office, last.saturating_add(n));
-        match backend.tell_transfer(&context, request, &id, command.clone(), |_| true).await {
+        match backend.transfer_command(&context, request, &id, command.clone(), |_| true).await {
             Err(failure) if failure.reason() == TRANSFER_EXISTS.code => {}
             done => {
                 let (transfer, meta) = done?;
@@ -142,12 +143,12 @@ pub async fn add(
     backend: Arc<NodeBackend>,
     context: CallContext,
     mut message: v1::AddToTransferRequest,
-) -> Answer<v1::AddToTransferResponse> {
+) -> ApiResult<v1::AddToTransferResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let id = id_from(&backend, &message.transfer_id)?;
     let case = backend.case_typed(&context, &message.case).await?;
     let command = Command::Add { case: case.id().to_owned(), reason: typed::line(&message.reason) };
-    let (transfer, line, meta) = backend.tell_line(&context, request, (&id, case.id()), command).await?;
+    let (transfer, line, meta) = backend.line_command(&context, request, (&id, case.id()), command).await?;
     Ok(v1::AddToTransferResponse { meta, transfer: Some(transfer), line })
 }
 
@@ -155,12 +156,12 @@ pub async fn remove(
     backend: Arc<NodeBackend>,
     context: CallContext,
     mut message: v1::RemoveFromTransferRequest,
-) -> Answer<v1::RemoveFromTransferResponse> {
+) -> ApiResult<v1::RemoveFromTransferResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let id = id_from(&backend, &message.transfer_id)?;
     let case = backend.case_typed(&context, &message.case).await?;
     let command = Command::Remove { case: case.id().to_owned() };
-    let (transfer, _, meta) = backend.tell_line(&context, request, (&id, case.id()), command).await?;
+    let (transfer, _, meta) = backend.line_command(&context, request, (&id, case.id()), command).await?;
     Ok(v1::RemoveFromTransferResponse { meta, transfer: Some(transfer) })
 }
 
@@ -168,11 +169,11 @@ pub async fn print(
     backend: Arc<NodeBackend>,
     context: CallContext,
     mut message: v1::PrintTransferRequest,
-) -> Answer<v1::PrintTransferResponse> {
+) -> ApiResult<v1::PrintTransferResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let id = id_from(&backend, &message.transfer_id)?;
-    backend.read_point(&context, None).await?;
-    let transfer = backend.own_transfer(&context, &id)?;
+    backend.read_barrier(&context, None).await?;
+    let transfer = backend.readable_transfer(&context, &id)?;
     let file = match transfer.print().filter(|_| transfer.head().handed.is_some()) {
         Some(print) => print.file.clone(),
         None => {
@@ -181,7 +182,7 @@ pub async fn print(
         }
     };
     let command = Command::KeepPrint { revision: transfer.head().revision, file };
-    let (transfer, meta) = backend.tell_transfer(&context, request, &id, command, |_| true).await?;
+    let (transfer, meta) = backend.transfer_command(&context, request, &id, command, |_| true).await?;
     Ok(v1::PrintTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
 
@@ -189,7 +190,7 @@ pub async fn hand_over(
     backend: Arc<NodeBackend>,
     context: CallContext,
     mut message: v1::HandOverTransferRequest,
-) -> Answer<v1::HandOverTransferResponse> {
+) -> ApiResult<v1::HandOverTransferResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let id = id_from(&backend, &message.transfer_id)?;
     let command = Command::HandOver {
@@ -197,7 +198,7 @@ pub async fn hand_over(
         taken_by: typed::line(&message.taken_by),
     };
     let (transfer, meta) =
-        backend.tell_transfer(&context, request, &id, command, Transfer::is_settled).await?;
+        backend.transfer_command(&context, request, &id, command, Transfer::is_settled).await?;
     Ok(v1::HandOverTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
 
@@ -205,10 +206,10 @@ pub async fn attach(
     backend: Arc<NodeBackend>,
     context: CallContext,
     mut message: v1::AttachTransferScanRequest,
-) -> Answer<v1::AttachTransferScanResponse> {
+) -> ApiResult<v1::AttachTransferScanResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let id = id_from(&backend, &message.transfer_id)?;
-    let file = backend.file_named(&context, &message.file_id, &message.name).await?;
+    let file = backend.resolve_file(&context, &message.file_id, &message.name).await?;
     if !file.media.has_pages() {
         return Err(Failure::field(
             "file_id",
@@ -217,7 +218,7 @@ pub async fn attach(
         ));
     }
     let command = Command::AttachScan { file };
-    let (transfer, meta) = backend.tell_transfer(&context, request, &id, command, |_| true).await?;
+    let (transfer, meta) = backend.transfer_command(&context, request, &id, command, |_| true).await?;
     Ok(v1::AttachTransferScanResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
 
@@ -225,23 +226,24 @@ pub async fn check_off(
     backend: Arc<NodeBackend>,
     context: CallContext,
     mut message: v1::CheckOffCaseRequest,
-) -> Answer<v1::CheckOffCaseResponse> {
+) -> ApiResult<v1::CheckOffCaseResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let refusal = match v1::CaseOutcome::try_from(message.outcome) {
         Ok(v1::CaseOutcome::Unspecified | v1::CaseOutcome::Result) => None,
         Ok(v1::CaseOutcome::Refusal) => Some(typed::line(required("reason", &message.reason)?)),
         Err(_) => return Err(Failure::field("outcome", "неизвестный исход", "expected a CaseOutcome")),
     };
-    let back = Back { refusal, reference: typed::line(&message.reference), ready: message.make_ready };
+    let back =
+        AuthorityResponse { refusal, reference: typed::line(&message.reference), ready: message.make_ready };
     let case = backend.case_typed(&context, &message.case).await?;
-    let own = case.placement().filter(|placement| placement.stands != Stands::Off);
+    let own = case.placement().filter(|placement| placement.stands != LineStatus::Off);
     let id = match (message.transfer_id.trim(), own) {
         ("", Some(placement)) => placement.transfer.clone(),
         ("", None) => return Err(Failure::Refused(refuse(CASE_NOT_ON_TRANSFER))),
         (named, _) => id_from(&backend, named)?,
     };
     let command = Command::CheckOff { case: case.id().to_owned(), back };
-    let (transfer, line, meta) = backend.tell_line(&context, request, (&id, case.id()), command).await?;
+    let (transfer, line, meta) = backend.line_command(&context, request, (&id, case.id()), command).await?;
     Ok(v1::CheckOffCaseResponse { meta, transfer: Some(transfer), line })
 }
 
@@ -249,11 +251,11 @@ pub async fn cancel(
     backend: Arc<NodeBackend>,
     context: CallContext,
     mut message: v1::CancelTransferRequest,
-) -> Answer<v1::CancelTransferResponse> {
+) -> ApiResult<v1::CancelTransferResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let id = id_from(&backend, &message.transfer_id)?;
     let (transfer, meta) =
-        backend.tell_transfer(&context, request, &id, Command::Cancel, Transfer::is_settled).await?;
+        backend.transfer_command(&context, request, &id, Command::Cancel, Transfer::is_settled).await?;
     Ok(v1::CancelTransferResponse { meta, transfer: Some(convert::transfer(&transfer)) })
 }
 
@@ -261,11 +263,11 @@ pub async fn get(
     backend: Arc<NodeBackend>,
     context: CallContext,
     message: v1::GetTransferRequest,
-) -> Answer<v1::GetTransferResponse> {
+) -> ApiResult<v1::GetTransferResponse> {
     let id = id_from(&backend, &message.transfer_id)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
-    let transfer = backend.own_transfer(&context, &id)?;
+    let transfer = backend.readable_transfer(&context, &id)?;
     backend.record_read(&context, &format!("transfer {id}"))?;
     let lines = sheet::cases(&backend, &transfer)?;
     let world = backend.query.world();
@@ -281,9 +283,9 @@ pub async fn list(
     backend: Arc<NodeBackend>,
     context: CallContext,
     message: v1::ListTransfersRequest,
-) -> Answer<v1::ListTransfersResponse> {
-    backend.needs_level(&context, level::PAPERS).await?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+) -> ApiResult<v1::ListTransfersResponse> {
+    backend.require_level(&context, level::DOCUMENTS).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let office = backend.readable_office(&context, &message.office).await?;
     let filter = format!("{office} {}", message.unfinished);
     let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
@@ -293,7 +295,7 @@ pub async fn list(
     };
     let meta = backend.read_meta();
     // Read one extra register, which is the start of the next page.
-    let mut found = backend.long_read(|| {
+    let mut found = backend.blocking_read(|| {
         backend.query.snapshot()?.transfers(&office, message.unfinished, from, page.size + 1)
     })?;
     let next = found.get(page.size).and_then(|transfer| parse_id(transfer.id()));
@@ -311,25 +313,25 @@ pub async fn list(
 impl NodeBackend {
     /// Sends a command to a register. Returns the register's state once `answered` is true, or when the
     /// deadline is near.
-    async fn tell_transfer(
+    async fn transfer_command(
         &self,
         context: &CallContext,
         request: WriteRequest,
         id: &str,
         command: Command,
         answered: impl Fn(&Transfer) -> bool,
-    ) -> Answer<(Transfer, Option<v1::WriteMeta>)> {
+    ) -> ApiResult<(Transfer, Option<v1::WriteMeta>)> {
         let target = EntityRef { kind: Kind::Transfer, id: id.to_owned() };
         let (Reply::Done { transfer: id }, meta) =
             self.command_to::<Transfer>(context, request, target, command).await?
         else {
-            return Err(wrong_reply());
+            return Err(unexpected_reply());
         };
         let committed = meta.map_or(0, |meta| meta.applied_index);
         // The command is committed, but this node lags. A retry with the same request id returns the reply.
         let behind = |_| Failure::Unknown { reason: "NODE_BEHIND".to_owned() };
         self.cluster.wait_applied(committed, context.deadline).await.map_err(behind)?;
-        let until = context.deadline.checked_sub(ANSWER_WITHIN).unwrap_or_else(Instant::now);
+        let until = context.deadline.checked_sub(RESPONSE_MARGIN).unwrap_or_else(Instant::now);
         loop {
             let before = self.cluster.applied_index();
             let transfer = self.transfer(&id)?;
@@ -342,15 +344,15 @@ impl NodeBackend {
 
     /// Sends a register a command about one case, and waits for the case's reply. If the case refuses, the
     /// call fails with that refusal.
-    async fn tell_line(
+    async fn line_command(
         &self,
         context: &CallContext,
         request: WriteRequest,
         (id, case): (&str, &str),
         command: Command,
-    ) -> Answer<(v1::Transfer, Option<v1::TransferLine>, Option<v1::WriteMeta>)> {
+    ) -> ApiResult<(v1::Transfer, Option<v1::TransferLine>, Option<v1::WriteMeta>)> {
         let answered = |transfer: &Transfer| transfer.line(case).is_none_or(|line| !line.awaited);
-        let (transfer, meta) = self.tell_transfer(context, request, id, command, answered).await?;
+        let (transfer, meta) = self.transfer_command(context, request, id, command, answered).await?;
         let line = transfer.line(case);
         if let Some(refusal) = line.and_then(|line| line.declined.clone()) {
             return Err(Failure::Refused(refusal));

@@ -2,7 +2,7 @@
 
 use super::convert;
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     features::cases::{
         self, case_ref,
@@ -14,27 +14,27 @@ use crate::{
 };
 use okno_domain::{
     case::{
-        AskBody, Case, Command, Reply, State,
-        handover::{Dispatch, set_asks},
-        inbox::Verdict,
-        set::Way,
+        Case, Command, Reply, RequestBody, State,
+        handover::{Dispatch, set_groups},
+        inbox::ReviewResult,
+        set::Medium,
     },
     catalogue::{Catalogue, Service},
     exchange::Content,
     level,
     refusal::{AUTHORITY_UNKNOWN, SERVICE_UNKNOWN, refuse},
-    transfer::{Purpose, Stands},
+    transfer::{LineStatus, Purpose},
     typed::{self, with_known},
 };
 use okno_proto::v1::{self, review_application_request::Verdict as Told};
 use okno_runtime::CaseFilter;
 use std::sync::Arc;
 
-type Answer<T> = Result<T, Failure>;
+type ApiResult<T> = Result<T, Failure>;
 
 const PAGE: (u32, u32) = (50, 200);
 
-fn service_of<'a>(catalogue: &'a Catalogue, case: &Case) -> Answer<&'a Service> {
+fn service_of<'a>(catalogue: &'a Catalogue, case: &Case) -> ApiResult<&'a Service> {
     let code = &case.head().service;
     catalogue
         .service(code)
@@ -50,11 +50,11 @@ impl Backend {
         (read, office): (Option<&v1::ReadOptions>, &str),
         states: &[State],
         (size, token): (u32, &str),
-    ) -> Answer<(Vec<Case>, String, Option<v1::ReadMeta>)> {
-        self.needs_level(context, level::PAPERS).await?;
-        self.read_point(context, read).await?;
+    ) -> ApiResult<(Vec<Case>, String, Option<v1::ReadMeta>)> {
+        self.require_level(context, level::DOCUMENTS).await?;
+        self.read_barrier(context, read).await?;
         let office = self.readable_office(context, office).await?;
-        self.platform.holds(&office)?;
+        self.platform.expect_replicated(&office)?;
         let names: Vec<_> = states.iter().map(|state| state.name()).collect();
         let subject = format!("list state={} office={office}", names.join(","));
         let page = self.page(context, size, PAGE, subject.as_bytes(), token)?;
@@ -73,7 +73,7 @@ impl Backend {
                 0 => Some(Vec::new()),
                 room => {
                     let found =
-                        self.long_read(|| self.query.list_cases(&filter, after.take().as_ref(), room))?;
+                        self.blocking_read(|| self.query.list_cases(&filter, after.take().as_ref(), room))?;
                     cases.extend(found.cases.into_iter().map(|read| read.value));
                     found.next.as_ref().map(cursor_bytes)
                 }
@@ -92,7 +92,7 @@ pub async fn ready(
     backend: Arc<Backend>,
     context: CallContext,
     message: v1::ListReadyCasesRequest,
-) -> Answer<v1::ListReadyCasesResponse> {
+) -> ApiResult<v1::ListReadyCasesResponse> {
     let purpose = convert::purpose_from(message.purpose)?;
     let states: &[State] = match purpose {
         Purpose::Sets => &[State::Accepted],
@@ -114,7 +114,7 @@ pub async fn ready(
             purpose: convert::purpose(purpose).into(),
             gaps: match purpose {
                 Purpose::Sets => {
-                    convert::gaps(&case.set(service, Way::Paper).gaps, service, context.language)
+                    convert::gaps(&case.set(service, Medium::Paper).gaps, service, context.language)
                 }
                 Purpose::Unclaimed => Vec::new(),
             },
@@ -127,17 +127,17 @@ pub async fn get(
     backend: Arc<Backend>,
     context: CallContext,
     message: v1::GetDocumentSetRequest,
-) -> Answer<v1::GetDocumentSetResponse> {
+) -> ApiResult<v1::GetDocumentSetResponse> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let (case, world, language) = (&read.value, backend.query.world(), context.language);
     let service = service_of(&world.catalogue, case)?;
-    let set = case.set(service, Way::Paper);
-    let placement = case.placement().filter(|placement| placement.stands != Stands::Off);
+    let set = case.set(service, Medium::Paper);
+    let placement = case.placement().filter(|placement| placement.stands != LineStatus::Off);
     let sending = case.sending();
     let sent = sending.map(|(sending, _)| sending.reason.as_str());
-    let reason = placement.map(|_| case.excuse(&world.catalogue)).or(sent);
+    let reason = placement.map(|_| case.incomplete_reason(&world.catalogue)).or(sent);
     Ok(v1::GetDocumentSetResponse {
         meta: backend.read_meta_at(read.applied_index),
         authority: service.authority.clone(),
@@ -147,11 +147,12 @@ pub async fn get(
             .map(|one| convert::set_document(case, one, service, language))
             .collect(),
         paper_gaps: convert::gaps(&set.gaps, service, language),
-        channel_gaps: convert::gaps(&case.set(service, Way::Channel).gaps, service, language),
-        asks: set_asks(&world.catalogue, &service.code).map(|ask| ask.code.clone()).collect(),
+        channel_gaps: convert::gaps(&case.set(service, Medium::Channel).gaps, service, language),
+        asks: set_groups(&world.catalogue, &service.code).map(|ask| ask.code.clone()).collect(),
         transfer_id: placement.map(|placement| placement.transfer.clone()).unwrap_or_default(),
         transfer_number: placement.map(|placement| placement.number.clone()).unwrap_or_default(),
-        line_state: convert::stands(placement.map_or(Stands::Off, |placement| placement.stands)).into(),
+        line_state: convert::line_state(placement.map_or(LineStatus::Off, |placement| placement.stands))
+            .into(),
         sending: sending.map_or("", |(_, state)| state.name()).to_owned(),
         reason: reason.unwrap_or_default().to_owned(),
     })
@@ -161,20 +162,20 @@ pub async fn send(
     backend: Arc<Backend>,
     context: CallContext,
     mut message: v1::SendDocumentSetRequest,
-) -> Answer<v1::SendDocumentSetResponse> {
+) -> ApiResult<v1::SendDocumentSetResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let target = case_ref(&message.case_id)?;
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     let case = backend.stored_case(&target.id)?;
     backend.covers(&context, &case.head().office)?;
     let world = backend.query.world();
     let service = service_of(&world.catalogue, &case)?;
     let (code, reason) = (typed::code(&message.ask), typed::line(&message.reason));
     // If no outbound request matches, the case refuses and lists the available ones.
-    let ask = set_asks(&world.catalogue, &service.code).find(|ask| code.is_empty() || ask.code == code);
-    let set = case.set(service, Way::Channel);
-    let number = case.head().shown_number().map(|number| number.to_string()).unwrap_or_default();
-    let body = AskBody {
+    let ask = set_groups(&world.catalogue, &service.code).find(|ask| code.is_empty() || ask.code == code);
+    let set = case.set(service, Medium::Channel);
+    let number = case.head().public_number().map(|number| number.to_string()).unwrap_or_default();
+    let body = RequestBody {
         subject: format!("Комплект документов по делу {number}"),
         key: target.id.clone(),
         body: Content(convert::set_body(&case, service, &set, &reason)),
@@ -189,7 +190,7 @@ pub async fn send(
         (Reply::Asked { asking, state }, meta) => {
             Ok(v1::SendDocumentSetResponse { meta, asking, state: cases::convert::state(state).into() })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -197,7 +198,7 @@ pub async fn inbox(
     backend: Arc<Backend>,
     context: CallContext,
     message: v1::ListInboxRequest,
-) -> Answer<v1::ListInboxResponse> {
+) -> ApiResult<v1::ListInboxResponse> {
     let (of, page) = ((message.read.as_ref(), &*message.office), (message.page_size, &*message.page_token));
     let (found, next_page_token, meta) = backend.cases_in(&context, of, &[State::Draft], page).await?;
     let entries = found.iter().filter(|case| case.is_in_inbox()).map(|case| v1::InboxEntry {
@@ -212,15 +213,15 @@ pub async fn review(
     backend: Arc<Backend>,
     context: CallContext,
     mut message: v1::ReviewApplicationRequest,
-) -> Answer<v1::ReviewApplicationResponse> {
+) -> ApiResult<v1::ReviewApplicationResponse> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let target = case_ref(&message.case_id)?;
     let verdict = match message.verdict {
-        Some(Told::AskForPapers(asked)) => Verdict::PapersAsked {
-            what: asked.what.trim().to_owned(),
-            until: wire::date("until", &asked.until)?,
+        Some(Told::AskForPapers(requested)) => ReviewResult::PapersAsked {
+            what: requested.what.trim().to_owned(),
+            until: wire::date("until", &requested.until)?,
         },
-        Some(Told::Refuse(refused)) => Verdict::Refused { reason: refused.reason.trim().to_owned() },
+        Some(Told::Refuse(refused)) => ReviewResult::Refused { reason: refused.reason.trim().to_owned() },
         None => {
             return Err(Failure::field(
                 "verdict",

@@ -1,13 +1,13 @@
 //! The printed sheet of a transfer register.
 
-use super::convert::{document_name, excuse};
+use super::convert::{document_name, incomplete_reason};
 use crate::{
     backend::Backend,
     failure::{Failure, Language},
     middleware::CallContext,
 };
 use okno_domain::{
-    case::{Case, DocumentForm, Life, Outcome, set::Way},
+    case::{Case, DocumentForm, Lifecycle, Outcome, set::Medium},
     catalogue::Service,
     file::FileRef,
     time::local_date,
@@ -18,7 +18,7 @@ use std::sync::Arc;
 
 /// Returns the lines of a register, each with its case.
 pub fn cases<'a>(backend: &Backend, transfer: &'a Transfer) -> Result<Vec<(&'a Line, Case)>, Failure> {
-    backend.long_read(|| {
+    backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
         let mut found = Vec::new();
         for line in transfer.lines() {
@@ -45,16 +45,16 @@ pub async fn print(
         let contacts: Vec<_> =
             [contact.phone, contact.email].into_iter().filter(|one| !one.is_empty()).collect();
         data::RegisterRow {
-            number: case.head().shown_number().map(|number| number.to_string()).unwrap_or_default(),
+            number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
             applicant: case.applicants().map(|one| one.display_name()).collect::<Vec<_>>().join("; "),
             address: contact.address,
             contacts: contacts.join(", "),
             service: service.map_or(&case.head().service, |service| &service.name.ru).clone(),
             documents: match root.purpose {
-                Purpose::Sets => service.map(|service| set_in_words(&case, service)).unwrap_or_default(),
-                Purpose::Unclaimed => result_in_words(&case).to_owned(),
+                Purpose::Sets => service.map(|service| describe_set(&case, service)).unwrap_or_default(),
+                Purpose::Unclaimed => describe_result(&case).to_owned(),
             },
-            note: match excuse(transfer, line, &case, &world.catalogue) {
+            note: match incomplete_reason(transfer, line, &case, &world.catalogue) {
                 "" => String::new(),
                 reason => format!("Комплект неполон: {reason}"),
             },
@@ -88,9 +88,9 @@ pub async fn print(
     Ok(backend.print_form(context, transfer.office(), form, sheet).await?.file)
 }
 
-fn set_in_words(case: &Case, service: &Service) -> String {
-    let set = case.set(service, Way::Paper);
-    let told = set.documents.iter().map(|document| {
+fn describe_set(case: &Case, service: &Service) -> String {
+    let set = case.set(service, Medium::Paper);
+    let names = set.documents.iter().map(|document| {
         let form = match document.form {
             DocumentForm::Original => "оригинал",
             DocumentForm::Copy => "копия",
@@ -98,13 +98,13 @@ fn set_in_words(case: &Case, service: &Service) -> String {
         let sheets = if document.sheets == 0 { String::new() } else { format!(", {} л.", document.sheets) };
         format!("{} ({form}{sheets})", document_name(case, service, document, Language::Russian))
     });
-    told.collect::<Vec<_>>().join("; ")
+    names.collect::<Vec<_>>().join("; ")
 }
 
-fn result_in_words(case: &Case) -> &'static str {
+fn describe_result(case: &Case) -> &'static str {
     match case.head().life {
-        Life::ReadyForIssue { outcome: Outcome::Refusal, .. }
-        | Life::Unclaimed { outcome: Outcome::Refusal, .. } => "Уведомление об отказе",
+        Lifecycle::ReadyForIssue { outcome: Outcome::Refusal, .. }
+        | Lifecycle::Unclaimed { outcome: Outcome::Refusal, .. } => "Уведомление об отказе",
         _ => "Результат услуги",
     }
 }

@@ -4,16 +4,16 @@
 use crate::{
     failure::{Failure, Language},
     features::{
-        cases::history::{EventText, told},
+        cases::history::{EventText, event_text},
         channels,
     },
     wire::timestamp,
 };
 use okno_domain::{
-    case::notices::{Choice, Fate, Notice, Noticed},
+    case::notices::{Choice, Notice, NoticeStatus, Noticed},
     entity::Refusal,
     exchange::BodyRef,
-    notice::{self, Rules, Way},
+    notice::{self, Method, Rules},
     refusal::{NOTICE_RULES_INVALID, refuse},
 };
 use okno_proto::v1;
@@ -40,7 +40,7 @@ const EXAMPLE: [(&str, &str, bool); 9] = [
 /// them.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub struct Words {
+pub struct SentText {
     subject: String,
     text: String,
 }
@@ -50,8 +50,8 @@ pub fn bodies(notice: &Notice) -> impl Iterator<Item = &BodyRef> {
     notice.order.iter().chain(&notice.answer).chain(&notice.others)
 }
 
-pub fn ways(rules: Option<&Rules>) -> Vec<String> {
-    rules.into_iter().flat_map(Rules::ways).map(|way| way.name().to_owned()).collect()
+pub fn contact_methods(rules: Option<&Rules>) -> Vec<String> {
+    rules.into_iter().flat_map(Rules::methods).map(|way| way.name().to_owned()).collect()
 }
 
 pub fn choice(choice: &Choice) -> v1::NoticeChoice {
@@ -64,14 +64,15 @@ pub fn choice(choice: &Choice) -> v1::NoticeChoice {
     }
 }
 
-pub fn notice(case: &str, notice: &Notice, words: Words) -> v1::CaseNotice {
+pub fn notice(case: &str, notice: &Notice, words: SentText) -> v1::CaseNotice {
     let (why, detail) = match &notice.fate {
-        Fate::Failed(outcome) if !outcome.reason().is_empty() => (outcome.name(), outcome.reason()),
-        Fate::Failed(outcome) => (outcome.name(), notice.trouble.as_str()),
-        Fate::Dropped(why) => (why.name(), notice.trouble.as_str()),
-        Fate::Waiting { .. } | Fate::Sending | Fate::Recalled(_) | Fate::Sent => {
-            ("", notice.trouble.as_str())
-        }
+        NoticeStatus::Failed(outcome) if !outcome.reason().is_empty() => (outcome.name(), outcome.reason()),
+        NoticeStatus::Failed(outcome) => (outcome.name(), notice.trouble.as_str()),
+        NoticeStatus::Dropped(why) => (why.name(), notice.trouble.as_str()),
+        NoticeStatus::Waiting { .. }
+        | NoticeStatus::Sending
+        | NoticeStatus::Recalled(_)
+        | NoticeStatus::Sent => ("", notice.trouble.as_str()),
     };
     v1::CaseNotice {
         number: notice.number,
@@ -81,7 +82,11 @@ pub fn notice(case: &str, notice: &Notice, words: Words) -> v1::CaseNotice {
         made_at: timestamp(notice.made_ms),
         state: notice.fate.name().to_owned(),
         state_since: timestamp(notice.since_ms),
-        waits_until: if let Fate::Waiting { until_ms } = notice.fate { timestamp(until_ms) } else { None },
+        waits_until: if let NoticeStatus::Waiting { until_ms } = notice.fate {
+            timestamp(until_ms)
+        } else {
+            None
+        },
         why: why.to_owned(),
         detail: detail.to_owned(),
         subject: words.subject,
@@ -102,7 +107,7 @@ pub fn notice(case: &str, notice: &Notice, words: Words) -> v1::CaseNotice {
 pub fn examples(rules: &Rules) -> Result<Vec<v1::NoticeExample>, Failure> {
     let mut faults = BTreeMap::new();
     let mut examples = Vec::new();
-    for template in rules.templates.iter().filter(|template| template.way != Way::Call) {
+    for template in rules.templates.iter().filter(|template| template.way != Method::Call) {
         let (occasion, way) = (template.occasion.name(), template.way);
         let mut filled = |key: &str, source: &str| {
             let checked = fill(source, way, true).and_then(|_| fill(source, way, false));
@@ -111,7 +116,7 @@ pub fn examples(rules: &Rules) -> Result<Vec<v1::NoticeExample>, Failure> {
                 String::new()
             })
         };
-        let subject = if way == Way::Mail { filled("subject", &template.subject) } else { String::new() };
+        let subject = if way == Method::Mail { filled("subject", &template.subject) } else { String::new() };
         let text = filled(way.name(), &template.text);
         examples.push(v1::NoticeExample { occasion: occasion.into(), way: way.name().into(), subject, text });
     }
@@ -122,14 +127,14 @@ pub fn examples(rules: &Rules) -> Result<Vec<v1::NoticeExample>, Failure> {
     }
 }
 
-fn fill(source: &str, way: Way, sparse: bool) -> Result<String, String> {
+fn fill(source: &str, way: Method, sparse: bool) -> Result<String, String> {
     let facts = EXAMPLE.into_iter().filter(|(name, ..)| way.facts().any(|fact| fact == *name));
     let facts = facts.map(|(name, text, optional)| (name, if sparse && optional { "" } else { text }));
     let text = okno_templates::render_text(source, &facts.collect::<BTreeMap<_, _>>())
         .map_err(|error| format!("{error}; its facts are {}", way.facts().collect::<Vec<_>>().join(", ")))?;
     match text.trim() {
         "" if !sparse => Err("a template that gives some text".to_owned()),
-        text if way == Way::Sms && text.chars().count() > SMS_MAX => {
+        text if way == Method::Sms && text.chars().count() > SMS_MAX => {
             Err(format!("at most {SMS_MAX} characters once it is filled"))
         }
         text => Ok(text.to_owned()),
@@ -138,12 +143,12 @@ fn fill(source: &str, way: Way, sparse: bool) -> Result<String, String> {
 
 /// Describes the applicant's choice of notices for the case's history. The text omits the addresses, which
 /// are stored in the case.
-pub(crate) fn tell_choice(choice: &Choice, language: Language) -> EventText {
-    let chosen: Vec<_> = Way::ALL.into_iter().filter(|way| choice.to.of(*way).is_some()).collect();
-    let words = |way: &Way| match way {
-        Way::Mail => ("письма", "mail"),
-        Way::Sms => ("СМС", "text message"),
-        Way::Call => ("звонки", "telephone"),
+pub(crate) fn describe_choice(choice: &Choice, language: Language) -> EventText {
+    let chosen: Vec<_> = Method::ALL.into_iter().filter(|way| choice.to.of(*way).is_some()).collect();
+    let words = |way: &Method| match way {
+        Method::Mail => ("письма", "mail"),
+        Method::Sms => ("СМС", "text message"),
+        Method::Call => ("звонки", "telephone"),
     };
     let (russian, english): (Vec<_>, Vec<_>) = chosen.iter().map(words).unzip();
     let (russian, english) = if chosen.is_empty() {
@@ -154,11 +159,11 @@ pub(crate) fn tell_choice(choice: &Choice, language: Language) -> EventText {
             format!("notices by {}", english.join(" and ")),
         )
     };
-    let ways = chosen.iter().map(|way| way.name()).collect::<Vec<_>>().join(" ");
-    told("notices_chosen", language, russian, english, [("ways", ways)])
+    let contact_methods = chosen.iter().map(|way| way.name()).collect::<Vec<_>>().join(" ");
+    event_text("notices_chosen", language, russian, english, [("ways", contact_methods)])
 }
 
-pub(crate) fn tell(noticed: &Noticed, language: Language) -> EventText {
+pub(crate) fn describe(noticed: &Noticed, language: Language) -> EventText {
     let each = |show: fn(&Notice) -> String| {
         noticed.notices.iter().map(|notice| show(notice)).collect::<Vec<_>>().join("; ")
     };
@@ -173,5 +178,5 @@ pub(crate) fn tell(noticed: &Noticed, language: Language) -> EventText {
         ("ways", each(|notice| notice.way.name().to_owned())),
         ("states", each(|notice| notice.fate.name().to_owned())),
     ];
-    told("noticed", language, russian.into(), english.into(), facts)
+    event_text("noticed", language, russian.into(), english.into(), facts)
 }

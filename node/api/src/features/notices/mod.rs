@@ -2,9 +2,9 @@
 
 pub(crate) mod convert;
 
-use self::convert::Words;
+use self::convert::SentText;
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     features::cases::case_ref,
     middleware::CallContext,
@@ -14,7 +14,7 @@ use crate::{
 use okno_domain::{
     case::{
         self, Case,
-        notices::{Addresses, Fate, NOTICES_MAX, Notice},
+        notices::{Addresses, NOTICES_MAX, Notice, NoticeStatus},
     },
     catalogue::{self, Catalogue},
     entity::{EntityRef, Kind},
@@ -25,12 +25,13 @@ use okno_proto::v1::{self};
 use std::{collections::BTreeSet, sync::Arc};
 
 /// The maximum size in bytes of a pasted address, which may include a display name.
-const TYPED_MAX: usize = 1_024;
+const ADDRESS_BYTES_MAX: usize = 1_024;
 
 impl Backend {
     /// Returns the subject and text of a sent notice, as the connector reported them.
-    fn words_of(&self, notice: &Notice) -> Result<Words, Failure> {
-        let answer = notice.answer.as_ref().filter(|_| notice.fate == Fate::Sent && !notice.forgotten);
+    fn sent_text(&self, notice: &Notice) -> Result<SentText, Failure> {
+        let answer =
+            notice.answer.as_ref().filter(|_| notice.fate == NoticeStatus::Sent && !notice.forgotten);
         let bytes = answer.map(|body| self.body_bytes(body)).transpose()?.flatten();
         Ok(bytes.and_then(|bytes| serde_json::from_slice(&bytes).ok()).unwrap_or_default())
     }
@@ -60,7 +61,7 @@ async fn choose_notices(
 ) -> Result<v1::ChooseNoticesResponse, Failure> {
     let target = case_ref(&message.case_id)?;
     for (field, text) in [("email", &message.email), ("phone", &message.phone), ("call", &message.call)] {
-        if text.len() > TYPED_MAX {
+        if text.len() > ADDRESS_BYTES_MAX {
             return Err(Failure::field(field, "слишком длинно", "expected at most 1,024 bytes"));
         }
     }
@@ -80,15 +81,15 @@ async fn list_case_notices(
     message: v1::ListCaseNoticesRequest,
 ) -> Result<v1::ListCaseNoticesResponse, Failure> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let case = &read.value;
-    let notices = case.notices().map(|notice| Ok(convert::notice(&id, notice, backend.words_of(notice)?)));
+    let notices = case.notices().map(|notice| Ok(convert::notice(&id, notice, backend.sent_text(notice)?)));
     Ok(v1::ListCaseNoticesResponse {
         meta: backend.read_meta_at(read.applied_index),
         choice: case.choice().map(convert::choice),
         notices: notices.collect::<Result<_, Failure>>()?,
-        ways: convert::ways(backend.query.world().catalogue.notice_rules()),
+        ways: convert::contact_methods(backend.query.world().catalogue.notice_rules()),
         full: case.notices().any(|notice| notice.number >= NOTICES_MAX),
     })
 }
@@ -99,13 +100,13 @@ async fn load_notice_rules(
     request: WriteRequest,
     message: v1::LoadNoticeRulesRequest,
 ) -> Result<v1::LoadNoticeRulesResponse, Failure> {
-    backend.read_point(&context, None).await?;
-    backend.keeps_forms(&context)?;
+    backend.read_barrier(&context, None).await?;
+    backend.expect_administrator(&context)?;
     let rules = Arc::new(Rules::read(&message.text).map_err(Failure::Refused)?);
     // The leader may run the previous release, which does not support notices by telephone.
-    backend.needs_level(&context, rules.level()).await?;
-    let tried = Arc::clone(&rules);
-    let examples = backend.press.run(move || convert::examples(&tried)).await??;
+    backend.require_level(&context, rules.level()).await?;
+    let to_check = Arc::clone(&rules);
+    let examples = backend.form_renderer.run(move || convert::examples(&to_check)).await??;
     let missing_channels = backend.missing_channels(&rules)?;
     if message.dry_run {
         return Ok(v1::LoadNoticeRulesResponse { meta: None, changed: false, examples, missing_channels });
@@ -116,7 +117,7 @@ async fn load_notice_rules(
         (catalogue::Reply::Loaded { changed, .. }, meta) => {
             Ok(v1::LoadNoticeRulesResponse { meta, changed: changed > 0, examples, missing_channels })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -125,9 +126,13 @@ async fn get_notice_rules(
     context: CallContext,
     message: v1::GetNoticeRulesRequest,
 ) -> Result<v1::GetNoticeRulesResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
     let rules = world.catalogue.notice_rules();
     let text = rules.filter(|_| message.with_text).map(|rules| rules.source.clone());
-    Ok(v1::GetNoticeRulesResponse { meta, ways: convert::ways(rules), text: text.unwrap_or_default() })
+    Ok(v1::GetNoticeRulesResponse {
+        meta,
+        ways: convert::contact_methods(rules),
+        text: text.unwrap_or_default(),
+    })
 }

@@ -11,7 +11,7 @@ use jiff::civil::Date;
 use okno_domain::{
     case::{self, Case, State, StepKind},
     directory::Directory,
-    office_sync::{Deed, Doubt, Entry, Machine, Outpost, Stage, Task, Why},
+    office_sync::{ConflictKind, Entry, OfficeSync, OfflineAction, Server, Stage, Task, Warning},
     queue::{self, BookingState, Move},
     registry::AnyEvent,
     time::MINUTE_MS,
@@ -21,7 +21,7 @@ use okno_runtime::world::World;
 
 /// The number of an office's newest server generations that are listed. Older ones are listed only if they
 /// are admitted.
-const MACHINES_SHOWN: usize = 20;
+const SERVERS_LISTED_MAX: usize = 20;
 /// The maximum number of lines for each side of a conflict, and of characters per line. They keep a page of
 /// tasks within the message size limit.
 const LINES_MAX: usize = 24;
@@ -29,38 +29,38 @@ const LINE_MAX: usize = 600;
 
 /// Returns how many case numbers the blocks reserved for an office's server contain. If it is offline, it may
 /// have used some already.
-pub fn numbers(outpost: &Outpost) -> u64 {
-    outpost.head().blocks.iter().map(|block| block.to - block.from).sum()
+pub fn reserved_numbers(sync: &OfficeSync) -> u64 {
+    sync.head().blocks.iter().map(|block| block.to - block.from).sum()
 }
 
-pub fn machines(outpost: &Outpost, directory: &Directory) -> v1::OfficeMachines {
-    let root = outpost.head();
-    let newest = outpost.machines().rev().enumerate();
-    let shown = newest.filter(|(place, one)| *place < MACHINES_SHOWN || one.stage == Stage::Admitted);
+pub fn servers(sync: &OfficeSync, directory: &Directory) -> v1::OfficeMachines {
+    let root = sync.head();
+    let newest = sync.servers().rev().enumerate();
+    let listed = newest.filter(|(place, one)| *place < SERVERS_LISTED_MAX || one.stage == Stage::Admitted);
     v1::OfficeMachines {
-        office: outpost.office().to_owned(),
-        office_name: directory.office(outpost.office()).map(|office| office.name.clone()).unwrap_or_default(),
-        machines: shown.map(|(_, one)| machine(one)).collect(),
+        office: sync.office().to_owned(),
+        office_name: directory.office(sync.office()).map(|office| office.name.clone()).unwrap_or_default(),
+        machines: listed.map(|(_, one)| server(one)).collect(),
         alone_since: (root.alone_ms != 0).then(|| timestamp(root.alone_ms)).flatten(),
         unsettled: root.unsettled,
-        numbers: u32::try_from(numbers(outpost)).unwrap_or(u32::MAX),
+        numbers: u32::try_from(reserved_numbers(sync)).unwrap_or(u32::MAX),
         tasks_open: root.tasks_open,
     }
 }
 
-fn machine(machine: &Machine) -> v1::OfficeMachine {
-    let stage = match machine.stage {
+fn server(server: &Server) -> v1::OfficeMachine {
+    let stage = match server.stage {
         Stage::Invited => v1::MachineStage::Invited,
         Stage::InCharge => v1::MachineStage::InCharge,
         Stage::GivenUp => v1::MachineStage::GivenUp,
         Stage::Admitted => v1::MachineStage::Admitted,
     };
     v1::OfficeMachine {
-        generation: machine.generation,
+        generation: server.generation,
         stage: stage.into(),
-        since: timestamp(machine.since_ms),
-        told: machine.told,
-        knows_level: machine.knows,
+        since: timestamp(server.since_ms),
+        told: server.told,
+        knows_level: server.knows,
     }
 }
 
@@ -74,40 +74,40 @@ pub fn task(
     language: Language,
 ) -> v1::OfficeTask {
     let offset_minutes = world.directory.office(office).map_or(0, |office| office.utc_offset_minutes);
-    let words = Words { world, language, offset_minutes };
-    let (entry, doubt) = (&task.finding.entry, &task.finding.doubt);
-    let (why, title, advice) = about(doubt, &entry.deed);
+    let formatter = TaskFormatter { world, language, offset_minutes };
+    let (entry, warning) = (&task.finding.entry, &task.finding.warning);
+    let (why, title, advice) = explain(warning, &entry.deed);
     let bounded = |lines: Vec<String>| {
         lines.iter().take(LINES_MAX).map(|line| line.chars().take(LINE_MAX).collect()).collect()
     };
-    let is_of_case = matches!(entry.deed, Deed::Case(_));
+    let is_of_case = matches!(entry.deed, OfflineAction::Case(_));
     v1::OfficeTask {
         number: task.number,
         why: why.to_owned(),
-        title: words.pick(title).to_owned(),
-        stands: doubt.stands,
+        title: formatter.pick(title).to_owned(),
+        stands: warning.stands,
         case_id: if is_of_case { entry.entity.clone() } else { String::new() },
         case_number: case
-            .and_then(|case| case.head().shown_number())
+            .and_then(|case| case.head().public_number())
             .map(|number| number.to_string())
             .unwrap_or_default(),
         done_at: timestamp(entry.at_ms),
-        done_by: words.doer(entry),
+        done_by: formatter.actor_name(entry),
         found_at: timestamp(task.found_ms),
-        in_office: bounded(words.in_office(entry, case)),
-        in_cluster: bounded(words.in_cluster(entry, doubt)),
-        advice: words.pick(advice).to_owned(),
+        in_office: bounded(formatter.in_office(entry, case)),
+        in_cluster: bounded(formatter.in_cluster(entry, warning)),
+        advice: formatter.pick(advice).to_owned(),
     }
 }
 
 /// A text in Russian and in English.
-type Both = (&'static str, &'static str);
+type Bilingual = (&'static str, &'static str);
 
 /// Returns a conflict's code, title and advice.
-fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
-    let either = |stands, not| if doubt.stands { stands } else { not };
-    match doubt.why {
-        Why::ServiceEnded => (
+fn explain(warning: &Warning, action: &OfflineAction) -> (&'static str, Bilingual, Bilingual) {
+    let either = |stands, not| if warning.stands { stands } else { not };
+    match warning.why {
+        ConflictKind::ServiceEnded => (
             "SERVICE_ENDED",
             (
                 "Дело принято по услуге, которую уже не оказывают",
@@ -118,7 +118,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 "The receipt is good. Ask the authority whether it takes the case; if not, tell the applicant and return the documents.",
             ),
         ),
-        Why::TermChanged => (
+        ConflictKind::TermChanged => (
             "TERM_CHANGED",
             (
                 "Срок в расписке отличается от срока в центре",
@@ -135,7 +135,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 ),
             ),
         ),
-        Why::CaseMoved => (
+        ConflictKind::CaseMoved => (
             "CASE_MOVED",
             (
                 "Дело изменили и в офисе, и в центре",
@@ -152,7 +152,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 ),
             ),
         ),
-        Why::SlotTaken => (
+        ConflictKind::SlotTaken => (
             "SLOT_TAKEN",
             ("На одно время записаны двое", "Two visitors are booked for one time"),
             (
@@ -160,7 +160,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 "Both bookings stand. Open one more window for that time, or agree on another time with one of the visitors.",
             ),
         ),
-        Why::BookingCancelled => (
+        ConflictKind::BookingCancelled => (
             "BOOKING_CANCELLED",
             ("Посетитель пришёл по отменённой записи", "A visitor came with a booking that was cancelled"),
             (
@@ -168,7 +168,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 "The visit counts. If the visitor has booked anew, cancel that booking.",
             ),
         ),
-        Why::NameTwice if matches!(deed, Deed::Case(_)) => (
+        ConflictKind::NameTwice if matches!(action, OfflineAction::Case(_)) => (
             "NAME_TWICE",
             ("Делу дали два номера", "A case was given two numbers"),
             (
@@ -176,7 +176,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 "The case is found only by the number that it has now. Tell the applicant that number, and print the receipt again.",
             ),
         ),
-        Why::NameTwice => (
+        ConflictKind::NameTwice => (
             "NAME_TWICE",
             ("Один номер выдан двум посетителям", "Two visitors were given one number"),
             (
@@ -184,7 +184,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 "Both visitors count. If the booking has a new code, tell the visitor; if it is a ticket, check the cases that name it.",
             ),
         ),
-        Why::PersonBarred => (
+        ConflictKind::PersonBarred => (
             "PERSON_BARRED",
             ("Работал тот, у кого уже не было прав", "Somebody worked who had lost the right to"),
             either(
@@ -198,7 +198,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 ),
             ),
         ),
-        Why::Refused => (
+        ConflictKind::Refused => (
             "REFUSED",
             ("Центр не принял сделанное в офисе", "The centre refuses what the office did"),
             (
@@ -206,7 +206,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 "Only this task keeps it. Mend the cause and do it again; if the applicant holds a paper of it, call them.",
             ),
         ),
-        Why::ClockWrong => (
+        ConflictKind::ClockWrong => (
             "CLOCK_WRONG",
             ("Часы офисного сервера шли неверно", "The clock of the office's machine was wrong"),
             (
@@ -214,7 +214,7 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
                 "Ask the engineer to check the clock. Check dates and deadlines on the receipts given without the line.",
             ),
         ),
-        Why::EntriesMissing => (
+        ConflictKind::EntriesMissing => (
             "ENTRIES_MISSING",
             ("Часть работы офиса не дошла до центра", "Part of the office's work has not reached the centre"),
             (
@@ -225,19 +225,19 @@ fn about(doubt: &Doubt, deed: &Deed) -> (&'static str, Both, Both) {
     }
 }
 
-struct Words<'a> {
+struct TaskFormatter<'a> {
     world: &'a World,
     language: Language,
     /// The office's offset from UTC.
     offset_minutes: i32,
 }
 
-impl Words<'_> {
-    fn pick(&self, (russian, english): Both) -> &'static str {
+impl TaskFormatter<'_> {
+    fn pick(&self, (russian, english): Bilingual) -> &'static str {
         self.language.pick(russian, english)
     }
 
-    fn line(&self, label: Both, value: &str) -> String {
+    fn line(&self, label: Bilingual, value: &str) -> String {
         format!("{}: {value}", self.pick(label))
     }
 
@@ -264,7 +264,7 @@ impl Words<'_> {
     }
 
     /// Returns the display name of a principal, given as `<kind>/<id>` or as a bare id.
-    fn who(&self, principal: &str) -> String {
+    fn principal_name(&self, principal: &str) -> String {
         match principal.split_once('/') {
             Some(("operator", id)) => self.person(id),
             Some(("portal", id)) => format!("{} {id}", self.pick(("портал", "the portal"))),
@@ -278,18 +278,18 @@ impl Words<'_> {
         }
     }
 
-    fn doer(&self, entry: &Entry) -> String {
+    fn actor_name(&self, entry: &Entry) -> String {
         let by = &entry.origin.principal;
         match (&entry.deed, entry.entity.split_once(':')) {
             // The principal of a sign-in is the web server, so show the account's holder instead.
-            (Deed::Account(_), Some((holder, id))) => self.who(&format!("{holder}/{id}")),
-            _ => self.who(&format!("{}/{}", by.kind, by.id)),
+            (OfflineAction::Account(_), Some((holder, id))) => self.principal_name(&format!("{holder}/{id}")),
+            _ => self.principal_name(&format!("{}/{}", by.kind, by.id)),
         }
     }
 
     fn in_office(&self, entry: &Entry, case: Option<&Case>) -> Vec<String> {
         let lines: Vec<String> = match &entry.deed {
-            Deed::Case(done) => {
+            OfflineAction::Case(done) => {
                 // An `Opened` event already lists the applicants.
                 let opens = done.events.iter().any(|event| matches!(event, case::Event::Opened(_)));
                 let applicants = case.filter(|_| !opens).into_iter().flat_map(Case::applicants);
@@ -297,10 +297,16 @@ impl Words<'_> {
                     applicants.map(|one| self.line(("Заявитель", "applicant"), &one.display_name()));
                 done.events.iter().flat_map(|event| self.of_case(event)).chain(applicants).collect()
             }
-            Deed::Queue(done) => done.events.iter().filter_map(|event| self.of_queue(event)).collect(),
-            Deed::Draft(_) => vec![self.line(("Изменён черновик", "a draft was changed"), &entry.entity)],
-            Deed::Account(_) => {
-                vec![self.line(("Работа под учётной записью", "an account was used"), &self.doer(entry))]
+            OfflineAction::Queue(done) => {
+                done.events.iter().filter_map(|event| self.of_queue(event)).collect()
+            }
+            OfflineAction::Draft(_) => {
+                vec![self.line(("Изменён черновик", "a draft was changed"), &entry.entity)]
+            }
+            OfflineAction::Account(_) => {
+                vec![
+                    self.line(("Работа под учётной записью", "an account was used"), &self.actor_name(entry)),
+                ]
             }
         };
         if lines.is_empty() {
@@ -311,7 +317,7 @@ impl Words<'_> {
     }
 
     fn of_case(&self, event: &case::Event) -> Vec<String> {
-        let mut lines = vec![history::tell(&AnyEvent::Case(event.clone()), self.language).text];
+        let mut lines = vec![history::describe(&AnyEvent::Case(event.clone()), self.language).text];
         match event {
             case::Event::Opened(opened) => {
                 lines =
@@ -383,15 +389,17 @@ impl Words<'_> {
         })
     }
 
-    fn in_cluster(&self, entry: &Entry, doubt: &Doubt) -> Vec<String> {
+    fn in_cluster(&self, entry: &Entry, warning: &Warning) -> Vec<String> {
         /// The display order of a conflict's facts. Facts that a later release adds come last.
         const ORDER: [&str; 8] =
             ["service", "state", "ticket", "booking", "slot_ms", "reference", "at_ms", "by"];
-        let mut facts: Vec<_> = doubt.there.iter().filter(|(_, value)| !value.is_empty()).collect();
+        let mut facts: Vec<_> = warning.there.iter().filter(|(_, value)| !value.is_empty()).collect();
         facts.sort_by_key(|(name, _)| ORDER.iter().position(|known| known == name).unwrap_or(ORDER.len()));
-        let mut lines: Vec<_> =
-            facts.into_iter().filter_map(|(name, value)| self.fact(entry, doubt.why, name, value)).collect();
-        lines.extend(doubt.refusal.as_ref().map(|refusal| {
+        let mut lines: Vec<_> = facts
+            .into_iter()
+            .filter_map(|(name, value)| self.fact(entry, warning.why, name, value))
+            .collect();
+        lines.extend(warning.refusal.as_ref().map(|refusal| {
             self.line(("Отказ", "refused"), self.language.pick(&refusal.text_ru, &refusal.text_en))
         }));
         if lines.is_empty() {
@@ -400,7 +408,7 @@ impl Words<'_> {
         lines
     }
 
-    fn fact(&self, entry: &Entry, why: Why, name: &str, value: &str) -> Option<String> {
+    fn fact(&self, entry: &Entry, why: ConflictKind, name: &str, value: &str) -> Option<String> {
         let moment = || value.parse().map_or_else(|_| value.to_owned(), |at_ms| self.moment(at_ms));
         let (label, value) = match (name, why) {
             // The `state` fact already describes this in readable form.
@@ -415,7 +423,7 @@ impl Words<'_> {
             ("ticket", _) => {
                 (("Другой талон с этим номером", "another ticket of this number"), value.to_owned())
             }
-            ("booking", Why::BookingCancelled) => {
+            ("booking", ConflictKind::BookingCancelled) => {
                 (("Запись отменена", "booking cancelled"), value.to_owned())
             }
             ("booking", _) => (("Другая запись", "another booking"), value.to_owned()),
@@ -424,9 +432,11 @@ impl Words<'_> {
             }
             ("slot_ms", _) => (("На время", "for"), moment()),
             ("reference", _) => (("Пометка", "reference"), value.to_owned()),
-            ("at_ms", Why::ClockWrong) => (("Записано временем", "recorded with the time"), moment()),
+            ("at_ms", ConflictKind::ClockWrong) => {
+                (("Записано временем", "recorded with the time"), moment())
+            }
             ("at_ms", _) => (("Когда", "when"), moment()),
-            ("by", _) => (("Кто", "by"), self.who(value)),
+            ("by", _) => (("Кто", "by"), self.principal_name(value)),
             ("person", _) => {
                 (("Больше не работает в этом офисе", "no longer works in this office"), self.person(value))
             }
@@ -455,7 +465,7 @@ impl Words<'_> {
     /// Returns the display text for the state of a case or a ticket, given its code.
     fn state<'a>(&self, entry: &Entry, name: &'a str) -> &'a str {
         let russian = match (&entry.deed, name) {
-            (Deed::Case(_), _) => State::parse(name).map_or(name, |state| state.text_ru()),
+            (OfflineAction::Case(_), _) => State::parse(name).map_or(name, |state| state.text_ru()),
             (_, "waiting") => "ждёт",
             (_, "called") => "вызван",
             (_, "in-service") => "на приёме",
@@ -474,12 +484,12 @@ mod tests {
     use okno_domain::{
         catalogue::Catalogue,
         entity::{Entity, Origin, Principal},
-        office_sync::{Done, Finding, Footing},
+        office_sync::{Conflict, Decided, Precondition},
         refusal::{CASE_UNKNOWN, refuse},
     };
     use std::sync::Arc;
 
-    fn worded(doubt: &Doubt, language: Language) -> v1::OfficeTask {
+    fn render_task(warning: &Warning, language: Language) -> v1::OfficeTask {
         let events = vec![case::Event::DocumentRemoved { number: 2 }];
         let principal = Principal { kind: "operator".into(), id: "anna".into() };
         let entry = Entry {
@@ -488,12 +498,12 @@ mod tests {
             entity: "a".into(),
             origin: Origin { principal, workstation: String::new() },
             request: None,
-            footing: Footing::default(),
-            deed: Deed::Case(Done { command: None, events, reply: None }),
+            footing: Precondition::default(),
+            deed: OfflineAction::Case(Decided { command: None, events, reply: None }),
             sends: Vec::new(),
             timers: Vec::new(),
         };
-        let finding = Arc::new(Finding { entry: Arc::new(entry), doubt: doubt.clone() });
+        let finding = Arc::new(Conflict { entry: Arc::new(entry), warning: warning.clone() });
         let world = World {
             index: 0,
             catalogue: Arc::new(Catalogue::empty("")),
@@ -505,14 +515,17 @@ mod tests {
     #[test]
     fn every_cause_has_words_in_both_languages() {
         let at = "86400000";
-        let doubts = [
-            (Doubt::new(Why::ServiceEnded, true).with("service", "s"), "Услугу больше не оказывают: s"),
+        let warnings = [
             (
-                Doubt::new(Why::TermChanged, true).with("deadline", "2027-01-15"),
+                Warning::new(ConflictKind::ServiceEnded, true).with("service", "s"),
+                "Услугу больше не оказывают: s",
+            ),
+            (
+                Warning::new(ConflictKind::TermChanged, true).with("deadline", "2027-01-15"),
                 "Срок по данным центра: 15.01.2027",
             ),
             (
-                Doubt::new(Why::CaseMoved, false)
+                Warning::new(ConflictKind::CaseMoved, false)
                     .with("by", "portal/region")
                     .with("at_ms", at)
                     .with("step", "withdraw")
@@ -520,28 +533,35 @@ mod tests {
                 "Состояние: отозвано заявителем; Когда: 02.01.1970 00:00; Кто: портал region",
             ),
             (
-                Doubt::new(Why::SlotTaken, true)
+                Warning::new(ConflictKind::SlotTaken, true)
                     .with("booking", "123456")
                     .with("slot_ms", at)
                     .with("reference", ""),
                 "Другая запись: 123456; На время: 02.01.1970 00:00",
             ),
-            (Doubt::new(Why::BookingCancelled, true).with("booking", "123456"), "Запись отменена: 123456"),
-            (Doubt::new(Why::NameTwice, true).with("number", "1"), "Номер, который дал центр: 1"),
             (
-                Doubt::new(Why::PersonBarred, false).with("account", "new-password"),
+                Warning::new(ConflictKind::BookingCancelled, true).with("booking", "123456"),
+                "Запись отменена: 123456",
+            ),
+            (Warning::new(ConflictKind::NameTwice, true).with("number", "1"), "Номер, который дал центр: 1"),
+            (
+                Warning::new(ConflictKind::PersonBarred, false).with("account", "new-password"),
                 "Учётная запись: пароль сменён",
             ),
-            (Doubt::refused(refuse(CASE_UNKNOWN)), &*format!("Отказ: {}", CASE_UNKNOWN.text_ru)),
-            (Doubt::new(Why::ClockWrong, true).with("at_ms", at), "Записано временем: 02.01.1970 00:00"),
+            (Warning::refused(refuse(CASE_UNKNOWN)), &*format!("Отказ: {}", CASE_UNKNOWN.text_ru)),
             (
-                Doubt::new(Why::EntriesMissing, true).with("told", "4"),
+                Warning::new(ConflictKind::ClockWrong, true).with("at_ms", at),
+                "Записано временем: 02.01.1970 00:00",
+            ),
+            (
+                Warning::new(ConflictKind::EntriesMissing, true).with("told", "4"),
                 "Нет записей журнала офиса между: 4 … 9",
             ),
         ]
-        .map(|(doubt, text)| (doubt, text.to_owned()));
-        for (doubt, in_cluster) in doubts {
-            let (russian, english) = (worded(&doubt, Language::Russian), worded(&doubt, Language::English));
+        .map(|(warning, text)| (warning, text.to_owned()));
+        for (warning, in_cluster) in warnings {
+            let (russian, english) =
+                (render_task(&warning, Language::Russian), render_task(&warning, Language::English));
             assert_eq!(russian.in_cluster.join("; "), in_cluster);
             assert_eq!(russian.in_office, ["Документ № 2 исключён"]);
             assert!(!russian.title.is_ascii() && !russian.advice.is_ascii(), "{russian:?}");

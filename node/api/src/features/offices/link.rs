@@ -2,7 +2,7 @@
 //! [`okno_runtime::office`] defines the requests and responses. This module passes a request's command to the
 //! office's sync state, waits for it to apply, and reads the response from the store.
 
-use super::servers::Machines;
+use super::servers::OfficeServers;
 use crate::{
     backend::WriteRequest, failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes,
     sessions::now_ms,
@@ -11,13 +11,13 @@ use okno_domain::{
     entity::{EntityRef, Kind, Principal},
     exchange::sha256,
     level,
-    office_sync::{Command, Verdict},
+    office_sync::{Command, PassStatus},
     refusal::{OFFICE_MACHINE_FENCED, OFFICE_TELLING_WAITS},
     registry::AnyCommand,
 };
 use okno_infra::security_log::{Event, EventKind};
 use okno_proto::v1::{self};
-use okno_runtime::office::{Ask, Asked, Frame, PULL_WAIT_MS, Said, Source, Standing};
+use okno_runtime::office::{Asked, Frame, PULL_WAIT_MS, Source, SyncRequest, SyncResponse, SyncStatus};
 use okno_storage::{commit::COMMIT_BYTES_MAX, state::AppliedSlice};
 use std::{sync::Arc, time::Duration};
 use tokio::{
@@ -33,7 +33,7 @@ use tokio::{
 pub const REQUEST_BYTES_MAX: usize = 4 * COMMIT_BYTES_MAX;
 /// The pause after a poll that found nothing. It limits each office to a hundred polls a second on a busy
 /// node.
-const GATHER: Duration = Duration::from_millis(10);
+const POLL_PAUSE: Duration = Duration::from_millis(10);
 /// The pause before responding to a refused command, because the office server retries immediately.
 const REFUSED_PAUSE: Duration = Duration::from_millis(100);
 const EVENTS_MAX: usize = 256;
@@ -45,44 +45,44 @@ const TEXT_MAX: usize = 256;
 
 struct Exchange<'a> {
     backend: &'a NodeBackend,
-    machines: &'a Machines,
+    servers: &'a OfficeServers,
     context: &'a CallContext,
     office: &'a str,
 }
 
 impl Exchange<'_> {
-    async fn run(&self, ask: &[u8]) -> Result<Said, Failure> {
-        let asked = tokio::task::block_in_place(|| Asked::decode(ask)).map_err(|error| {
+    async fn run(&self, request: &[u8]) -> Result<SyncResponse, Failure> {
+        let decoded = tokio::task::block_in_place(|| Asked::decode(request)).map_err(|error| {
             let english = format!("expected an ask of okno-office that this node knows: {error}");
             Failure::field("ask", "ожидается запрос программы okno-office, известный этому серверу", &english)
         })?;
-        self.machines.confirmed().await?;
-        self.backend.needs_level(self.context, level::OFFICES).await?;
-        if let Some(command) = asked.command() {
-            self.give(command).await?;
+        self.servers.confirmed().await?;
+        self.backend.require_level(self.context, level::OFFICES).await?;
+        if let Some(command) = decoded.command() {
+            self.send_command(command).await?;
         }
-        if let Ask::Pull { place: Some(place), .. } = &asked.ask
+        if let SyncRequest::Pull { place: Some(place), .. } = &decoded.ask
             && (place.origin, place.index)
-                > (self.machines.cluster().origin().0, self.backend.query.applied().0)
+                > (self.servers.cluster().origin().0, self.backend.query.applied().0)
         {
             // Another node has sent the office a later position than this node has applied, so catch up.
-            self.machines.confirm().await?;
+            self.servers.confirm().await?;
         }
         // Subscribe before the first read, so that no commit is missed.
         let slices = self.backend.query.subscribe();
-        let mut said = self.read(&asked.ask).await?;
-        if said.standing.verdict == Verdict::InCharge {
-            self.machines.heard(self.office, asked.ask.pass());
+        let mut response = self.read(&decoded.ask).await?;
+        if response.standing.verdict == PassStatus::InCharge {
+            self.servers.heard(self.office, decoded.ask.pass());
         }
-        if matches!(asked.ask, Ask::Pull { wait: true, .. }) {
-            said = self.hold(&asked.ask, said, slices).await?;
+        if matches!(decoded.ask, SyncRequest::Pull { wait: true, .. }) {
+            response = self.long_poll(&decoded.ask, response, slices).await?;
         }
-        self.record(&said)?;
-        Ok(said)
+        self.record(&response)?;
+        Ok(response)
     }
 
     /// Sends a command to the office's sync state. Returns once this node has applied the result.
-    async fn give(&self, command: Command) -> Result<(), Failure> {
+    async fn send_command(&self, command: Command) -> Result<(), Failure> {
         let (claims, request_id) =
             (matches!(command, Command::Claim { .. }), self.backend.query.request_id());
         let request = WriteRequest {
@@ -114,7 +114,7 @@ impl Exchange<'_> {
                     tracing::warn!(office, reason, "an office's journal is not taken");
                 }
                 tokio::time::sleep(REFUSED_PAUSE).await;
-                self.machines.confirm().await
+                self.servers.confirm().await
             }
             Err(failure) => Err(failure),
         }
@@ -122,55 +122,60 @@ impl Exchange<'_> {
 
     /// Builds the response from the current state. If the server is not in charge, reads again after a
     /// ReadIndex before rejecting it.
-    async fn read(&self, ask: &Ask) -> Result<Said, Failure> {
+    async fn read(&self, request: &SyncRequest) -> Result<SyncResponse, Failure> {
         let read = || {
-            self.backend.long_read(|| {
+            self.backend.blocking_read(|| {
                 let snapshot = self.backend.query.snapshot()?;
                 let world = self.backend.query.world_of(&snapshot)?;
                 let source = Source {
                     snapshot: &snapshot,
                     directory: &world.directory,
-                    owners: &self.machines.owners,
+                    owners: &self.servers.owners,
                     office: self.office,
-                    origin: self.machines.cluster().origin().0,
+                    origin: self.servers.cluster().origin().0,
                     now_ms: now_ms(),
                 };
-                source.answer(ask)
+                source.respond(request)
             })
         };
-        let said = read()?;
-        if said.standing.verdict == Verdict::InCharge {
-            return Ok(said);
+        let response = read()?;
+        if response.standing.verdict == PassStatus::InCharge {
+            return Ok(response);
         }
-        self.machines.confirm().await?;
+        self.servers.confirm().await?;
         read()
     }
 
     /// Long-polls: delays the response until there are changes, for at most [`PULL_WAIT_MS`].
-    async fn hold(
+    async fn long_poll(
         &self,
-        ask: &Ask,
-        mut said: Said,
+        request: &SyncRequest,
+        mut response: SyncResponse,
         mut slices: Receiver<Arc<AppliedSlice>>,
-    ) -> Result<Said, Failure> {
+    ) -> Result<SyncResponse, Failure> {
         let until = (Instant::now() + Duration::from_millis(PULL_WAIT_MS)).min(self.context.deadline.into());
-        let first = said.standing.clone();
+        let first = response.standing.clone();
         let mut over = false;
         loop {
-            let quiet = said.frame.as_ref().filter(|frame| !frame.is_news() && is_as(&said.standing, &first));
+            let quiet = response
+                .frame
+                .as_ref()
+                .filter(|frame| !frame.has_changes() && same_status(&response.standing, &first));
             let Some(place) = quiet.filter(|_| !over).map(|frame| frame.place.clone()) else {
-                return Ok(said);
+                return Ok(response);
             };
             over = tokio::select! {
-                open = self.stirred(&mut slices) => !open,
+                open = self.wait_for_change(&mut slices) => !open,
                 () = tokio::time::sleep_until(until) => true,
                 () = self.backend.stop.cancelled() => true,
             };
             // There are no changes before that position. Read once more at the end too, because the replica's
             // index advances even without changes.
-            said = self.read(&Ask::Pull { pass: ask.pass().clone(), place: Some(place), wait: true }).await?;
-            if !over && said.frame.as_ref().is_some_and(|frame| !frame.is_news()) {
-                tokio::time::sleep(GATHER).await;
+            response = self
+                .read(&SyncRequest::Pull { pass: request.pass().clone(), place: Some(place), wait: true })
+                .await?;
+            if !over && response.frame.as_ref().is_some_and(|frame| !frame.has_changes()) {
+                tokio::time::sleep(POLL_PAUSE).await;
                 over = Instant::now() >= until;
             }
         }
@@ -178,11 +183,11 @@ impl Exchange<'_> {
 
     /// Waits until a commit that may concern the office has been applied. Returns false if the subscription
     /// has closed.
-    async fn stirred(&self, slices: &mut Receiver<Arc<AppliedSlice>>) -> bool {
+    async fn wait_for_change(&self, slices: &mut Receiver<Arc<AppliedSlice>>) -> bool {
         let concerns = |slice: &AppliedSlice| {
             let mut moved =
-                slice.entries.iter().filter(|entry| entry.moved).filter_map(|entry| entry.entity.as_ref());
-            moved.any(|entity| self.machines.owners.may_concern(self.office, entity))
+                slice.entries.iter().filter(|entry| entry.changed).filter_map(|entry| entry.entity.as_ref());
+            moved.any(|entity| self.servers.owners.may_concern(self.office, entity))
         };
         loop {
             match slices.recv().await {
@@ -190,7 +195,7 @@ impl Exchange<'_> {
                 Ok(_) | Err(RecvError::Lagged(_)) => break,
                 Err(RecvError::Closed) => return false,
             }
-            tokio::time::sleep(GATHER).await;
+            tokio::time::sleep(POLL_PAUSE).await;
             let found = loop {
                 match slices.try_recv() {
                     Ok(slice) if !concerns(&slice) => {}
@@ -209,15 +214,15 @@ impl Exchange<'_> {
 
     /// Writes to the security log before sensitive data leaves the data centre, and when a fenced server
     /// calls.
-    fn record(&self, said: &Said) -> Result<(), Failure> {
-        let generation = said.standing.generation;
-        if said.secret.is_some() {
+    fn record(&self, response: &SyncResponse) -> Result<(), Failure> {
+        let generation = response.standing.generation;
+        if response.secret.is_some() {
             self.backend.record_operated(self.context, &format!("disk secret of generation {generation}"))?;
         }
-        if said.frame.as_ref().is_some_and(Frame::is_fresh) {
+        if response.frame.as_ref().is_some_and(Frame::is_fresh) {
             self.backend.record_operated(self.context, &format!("first fetch by generation {generation}"))?;
         }
-        if said.standing.verdict == Verdict::Fenced && self.machines.names_fenced(self.office) {
+        if response.standing.verdict == PassStatus::Fenced && self.servers.should_log_fenced(self.office) {
             self.backend.record_denial(self.context, OFFICE_MACHINE_FENCED.code);
         }
         Ok(())
@@ -225,13 +230,13 @@ impl Exchange<'_> {
 }
 
 /// Returns whether two statuses are equal except for their index and time.
-fn is_as(now: &Standing, before: &Standing) -> bool {
-    *before == Standing { index: before.index, now_ms: before.now_ms, ..now.clone() }
+fn same_status(now: &SyncStatus, before: &SyncStatus) -> bool {
+    *before == SyncStatus { index: before.index, now_ms: before.now_ms, ..now.clone() }
 }
 
 /// Converts an event from an office's security log for the node's log. The node cannot verify the event, so
 /// its subject names the office server that reported it.
-fn security_line(context: &CallContext, event: &v1::OfficeEvent) -> Result<Event, Failure> {
+fn security_event(context: &CallContext, event: &v1::OfficeEvent) -> Result<Event, Failure> {
     let kind = match event.kind.as_str() {
         "denied" => EventKind::Denied,
         "personal_read" => EventKind::PersonalRead,
@@ -257,47 +262,49 @@ fn security_line(context: &CallContext, event: &v1::OfficeEvent) -> Result<Event
 }
 
 /// Registers the handlers of `okno.v1.OfficeLineService`.
-pub fn routes(routes: &mut Routes, machines: Arc<Machines>) {
+pub fn routes(routes: &mut Routes, servers: Arc<OfficeServers>) {
     routes
         .online()
-        .with(machines)
+        .with(servers)
         .request_bytes_max(REQUEST_BYTES_MAX)
         .unary(exchange_with_office)
         .unary(record_office_events);
 }
 
 async fn exchange_with_office(
-    (backend, machines): (Arc<NodeBackend>, Arc<Machines>),
+    (backend, servers): (Arc<NodeBackend>, Arc<OfficeServers>),
     context: CallContext,
     message: v1::ExchangeWithOfficeRequest,
 ) -> Result<v1::ExchangeWithOfficeResponse, Failure> {
     let office = &*context.caller().id;
-    let _place = machines.exchange(office)?;
-    let exchange = Exchange { backend: &backend, machines: &machines, context: &context, office };
-    let said = exchange.run(&message.ask).await?;
-    let is_large = said.frame.as_ref().is_some_and(Frame::is_news);
-    let said = if is_large { tokio::task::block_in_place(|| said.encode()) } else { said.encode() };
-    let said = said.ok_or_else(|| Failure::Internal { detail: "the answer is too large".into() })?;
-    Ok(v1::ExchangeWithOfficeResponse { said })
+    let _place = servers.exchange(office)?;
+    let exchange = Exchange { backend: &backend, servers: &servers, context: &context, office };
+    let response = exchange.run(&message.ask).await?;
+    let is_large = response.frame.as_ref().is_some_and(Frame::has_changes);
+    let response =
+        if is_large { tokio::task::block_in_place(|| response.encode()) } else { response.encode() };
+    let response = response.ok_or_else(|| Failure::Internal { detail: "the answer is too large".into() })?;
+    Ok(v1::ExchangeWithOfficeResponse { said: response })
 }
 
 async fn record_office_events(
-    (backend, machines): (Arc<NodeBackend>, Arc<Machines>),
+    (backend, servers): (Arc<NodeBackend>, Arc<OfficeServers>),
     context: CallContext,
     message: v1::RecordOfficeEventsRequest,
 ) -> Result<tonic::Response<v1::RecordOfficeEventsResponse>, Failure> {
     if message.events.len() > EVENTS_MAX {
         return Err(Failure::field("events", "не больше 256", "expected at most 256"));
     }
-    let _place = machines.exchange(&context.caller().id)?;
+    let _place = servers.exchange(&context.caller().id)?;
     tokio::time::sleep(EVENT_PAUSE * u32::try_from(message.events.len()).unwrap_or(0)).await;
     let lines: Result<Vec<_>, _> =
-        message.events.iter().map(|event| security_line(&context, event)).collect();
+        message.events.iter().map(|event| security_event(&context, event)).collect();
     lines?.into_iter().try_for_each(|line| backend.security.record(line)).map_err(|error| {
         Failure::not_applied("SECURITY_LOG_UNAVAILABLE", Duration::from_secs(1), error.to_string())
     })?;
     let mut response = tonic::Response::new(v1::RecordOfficeEventsResponse {});
-    let address = tonic::metadata::MetadataValue::from_bytes(backend.press.status_address().as_bytes());
+    let address =
+        tonic::metadata::MetadataValue::from_bytes(backend.form_renderer.status_address().as_bytes());
     response.metadata_mut().insert_bin(crate::offline::STATUS_HEADER, address);
     Ok(response)
 }

@@ -7,18 +7,18 @@ pub mod servers;
 
 use crate::{
     access::scope::Scope,
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     middleware::CallContext,
     node_backend::NodeBackend,
-    offline::pass::{INVITATION_CHARACTERS, invitation, invitation_letters},
+    offline::pass::{INVITATION_CHARACTERS, invitation_digest, normalize_invitation},
     rpc::Routes,
 };
 use okno_domain::{
     case::Case,
     directory::Role,
     entity::{Entity, EntityRef, Kind},
-    office_sync::{Command, Deed, Outpost, Reply},
+    office_sync::{Command, OfficeSync, OfflineAction, Reply},
     validators::expect_code,
 };
 use okno_infra::identity;
@@ -29,26 +29,26 @@ use std::sync::Arc;
 const PAGE: (u32, u32) = (50, 200);
 
 /// Resolves and validates a user-typed office code.
-fn code_of(backend: &Backend, typed: &str) -> Result<String, Failure> {
-    let office = backend.office_typed(typed);
+fn office_code(backend: &Backend, typed: &str) -> Result<String, Failure> {
+    let office = backend.resolve_office(typed);
     expect_code("office", &office, 32).map_err(Failure::Refused)?;
     Ok(office)
 }
 
-async fn give(
+async fn sync_command(
     backend: &Backend,
     context: &CallContext,
     request: WriteRequest,
     office: &str,
     command: Command,
 ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
-    let target = EntityRef { kind: Kind::Outpost, id: code_of(backend, office)? };
-    backend.command_to::<Outpost>(context, request, target, command).await
+    let target = EntityRef { kind: Kind::Outpost, id: office_code(backend, office)? };
+    backend.command_to::<OfficeSync>(context, request, target, command).await
 }
 
 /// Returns the offices whose servers the caller may see. Server records hold no personal data, so
 /// administrators see all of them.
-fn sight(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
+fn visible_offices(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
     let (caller, world) = (context.caller(), backend.query.world());
     let person = world.directory.person(&caller.id).filter(|_| caller.kind == identity::Kind::Operator);
     if person.is_some_and(|person| person.role == Role::Administrator) {
@@ -57,7 +57,12 @@ fn sight(backend: &Backend, context: &CallContext) -> Result<Scope, Failure> {
     backend.scope(context)
 }
 
-fn expect_seen(backend: &Backend, context: &CallContext, scope: &Scope, office: &str) -> Result<(), Failure> {
+fn expect_visible(
+    backend: &Backend,
+    context: &CallContext,
+    scope: &Scope,
+    office: &str,
+) -> Result<(), Failure> {
     backend.check_scope(context, &scope, office)
 }
 
@@ -81,10 +86,10 @@ async fn invite_machine(
     // Replace the secret with the cluster's digest of it, so that the stored request hash is not derived
     // directly from the secret.
     let typed = std::mem::take(&mut message.code);
-    let (meta, code) = (message.meta.take(), invitation(&typed));
+    let (meta, code) = (message.meta.take(), invitation_digest(&typed));
     message.code = hex::encode(code);
     let request = WriteRequest::of(&context, meta, &message)?;
-    if !INVITATION_CHARACTERS.contains(&invitation_letters(&typed).chars().count()) {
+    if !INVITATION_CHARACTERS.contains(&normalize_invitation(&typed).chars().count()) {
         return Err(Failure::field(
             "code",
             "от 20 до 200 букв и цифр",
@@ -92,9 +97,9 @@ async fn invite_machine(
         ));
     }
     let command = Command::Invite { code, reserve: message.reserve };
-    match give(&backend, &context, request, &message.office, command).await? {
+    match sync_command(&backend, &context, request, &message.office, command).await? {
         (Reply::Generation(generation), meta) => Ok(v1::InviteMachineResponse { meta, generation }),
-        (Reply::None, _) => Err(wrong_reply()),
+        (Reply::None, _) => Err(unexpected_reply()),
     }
 }
 
@@ -104,7 +109,7 @@ async fn give_up_machine(
     request: WriteRequest,
     message: v1::GiveUpMachineRequest,
 ) -> Result<v1::GiveUpMachineResponse, Failure> {
-    let (_, meta) = give(&backend, &context, request, &message.office, Command::GiveUp).await?;
+    let (_, meta) = sync_command(&backend, &context, request, &message.office, Command::GiveUp).await?;
     Ok(v1::GiveUpMachineResponse { meta })
 }
 
@@ -115,7 +120,7 @@ async fn admit_machine(
     message: v1::AdmitMachineRequest,
 ) -> Result<v1::AdmitMachineResponse, Failure> {
     let command = Command::Admit { generation: message.generation };
-    let (_, meta) = give(&backend, &context, request, &message.office, command).await?;
+    let (_, meta) = sync_command(&backend, &context, request, &message.office, command).await?;
     Ok(v1::AdmitMachineResponse { meta })
 }
 
@@ -124,22 +129,22 @@ async fn list_office_machines(
     context: CallContext,
     message: v1::ListOfficeMachinesRequest,
 ) -> Result<v1::ListOfficeMachinesResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
-    let (scope, meta) = (sight(&backend, &context)?, backend.read_meta());
-    let mut outposts = if message.office.trim().is_empty() {
-        backend.long_read(|| backend.query.snapshot()?.outposts())?
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let (scope, meta) = (visible_offices(&backend, &context)?, backend.read_meta());
+    let mut syncs = if message.office.trim().is_empty() {
+        backend.blocking_read(|| backend.query.snapshot()?.office_syncs())?
     } else {
-        let office = code_of(&backend, &message.office)?;
-        expect_seen(&backend, &context, &scope, &office)?;
-        let outpost = backend.long_read(|| backend.query.snapshot()?.outpost(&office))?;
-        if !outpost.exists() {
+        let office = office_code(&backend, &message.office)?;
+        expect_visible(&backend, &context, &scope, &office)?;
+        let sync = backend.blocking_read(|| backend.query.snapshot()?.office_sync(&office))?;
+        if !sync.exists() {
             backend.expect_office(&context, &office).await?;
         }
-        vec![outpost]
+        vec![sync]
     };
-    outposts.retain(|outpost| outpost.exists() && scope.covers(outpost.office()));
+    syncs.retain(|sync| sync.exists() && scope.covers(sync.office()));
     let world = backend.query.world();
-    let offices = outposts.iter().map(|outpost| convert::machines(outpost, &world.directory)).collect();
+    let offices = syncs.iter().map(|sync| convert::servers(sync, &world.directory)).collect();
     Ok(v1::ListOfficeMachinesResponse { meta, offices })
 }
 
@@ -149,27 +154,27 @@ async fn list_office_tasks(
     message: v1::ListOfficeTasksRequest,
 ) -> Result<v1::ListOfficeTasksResponse, Failure> {
     let size = backend.page(&context, message.page_size, PAGE, &[], "")?.size;
-    backend.read_point(&context, message.read.as_ref()).await?;
-    let office = code_of(&backend, &message.office)?;
-    expect_seen(&backend, &context, &backend.scope(&context)?, &office)?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let office = office_code(&backend, &message.office)?;
+    expect_visible(&backend, &context, &backend.scope(&context)?, &office)?;
     context.audit.access_granted();
     let (meta, world) = (backend.read_meta(), backend.query.world());
-    let (outpost, tasks) = backend.long_read(|| {
+    let (sync, tasks) = backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
         let mut tasks = Vec::new();
         for task in snapshot.office_tasks(&office, message.after, size)? {
             let entry = &task.finding.entry;
             let case = match entry.deed {
-                Deed::Case(_) => snapshot.entity::<Case>(&entry.entity)?.map(|read| read.value),
+                OfflineAction::Case(_) => snapshot.entity::<Case>(&entry.entity)?.map(|read| read.value),
                 _ => None,
             };
             // An office server can report any case id, so ignore cases of other offices.
             let case = case.filter(|case| case.head().office == office);
             tasks.push(convert::task(&task, &office, case.as_ref(), &world, context.language));
         }
-        Ok((snapshot.outpost(&office)?, tasks))
+        Ok((snapshot.office_sync(&office)?, tasks))
     })?;
-    if !outpost.exists() {
+    if !sync.exists() {
         backend.expect_office(&context, &office).await?;
     }
     if let (Some(first), Some(last)) = (tasks.first(), tasks.last()) {
@@ -177,7 +182,7 @@ async fn list_office_tasks(
     } else {
         context.audit.nothing_disclosed()?;
     }
-    Ok(v1::ListOfficeTasksResponse { meta, tasks, open: outpost.head().tasks_open })
+    Ok(v1::ListOfficeTasksResponse { meta, tasks, open: sync.head().tasks_open })
 }
 
 async fn close_office_task(
@@ -187,6 +192,6 @@ async fn close_office_task(
     message: v1::CloseOfficeTaskRequest,
 ) -> Result<v1::CloseOfficeTaskResponse, Failure> {
     let command = Command::CloseTask { number: message.number, note: message.note };
-    let (_, meta) = give(&backend, &context, request, &message.office, command).await?;
+    let (_, meta) = sync_command(&backend, &context, request, &message.office, command).await?;
     Ok(v1::CloseOfficeTaskResponse { meta })
 }

@@ -9,10 +9,10 @@
 
 use crate::failure::Failure;
 use okno_cluster::ClusterHandle;
-use okno_domain::office_sync::{Pass, Verdict};
+use okno_domain::office_sync::{Pass, PassStatus};
 use okno_runtime::{
     codec,
-    office::{Heard, LEASE_MS, Ledger, Owners},
+    office::{Contact, LEASE_MS, Ledger, Owners},
     query::Query,
 };
 use parking_lot::Mutex;
@@ -26,19 +26,19 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 const CONFIRMED_FOR: Duration = Duration::from_secs(1);
 /// The timeout for the leader's confirmation. It leaves the office time to try another node before it goes
 /// offline.
-const CONFIRM_WITHIN: Duration = Duration::from_millis(800);
+const CONFIRM_TIMEOUT: Duration = Duration::from_millis(800);
 /// How long a successful check of a pass is cached.
-const JUDGED_FOR: Duration = Duration::from_millis(500);
+const PASS_CACHE_TTL: Duration = Duration::from_millis(500);
 /// The maximum number of concurrent exchanges per office. A server uses one, but exchanges that it abandoned,
 /// or those of a fenced clone, may still be running.
 const EXCHANGES_MAX: usize = 8;
 /// The minimum interval between security log records about a fenced server, which may call every second for
 /// weeks.
-const NAME_EVERY: Duration = Duration::from_secs(60);
+const FENCED_LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Checks the passes of office servers and tracks their activity on this node. Its maps have at most one
 /// entry per office certificate.
-pub struct Machines {
+pub struct OfficeServers {
     cluster: Arc<ClusterHandle>,
     query: Query,
     pub owners: Owners,
@@ -51,10 +51,10 @@ pub struct Machines {
     in_charge: Mutex<HashMap<String, (Pass, Instant)>>,
     exchanges: Mutex<HashMap<String, Arc<Semaphore>>>,
     /// For each office, the time when a fenced server was last recorded in the security log.
-    named: Mutex<HashMap<String, Instant>>,
+    fenced_logged: Mutex<HashMap<String, Instant>>,
 }
 
-impl Machines {
+impl OfficeServers {
     pub fn new(cluster: Arc<ClusterHandle>, query: Query) -> Self {
         Self {
             cluster,
@@ -65,7 +65,7 @@ impl Machines {
             confirmed: Mutex::default(),
             in_charge: Mutex::default(),
             exchanges: Mutex::default(),
-            named: Mutex::default(),
+            fenced_logged: Mutex::default(),
         }
     }
 
@@ -84,46 +84,46 @@ impl Machines {
 
     /// Ensures that the leader has recently confirmed this node's state, performing a ReadIndex if necessary.
     pub async fn confirmed(&self) -> Result<(), Failure> {
-        let lately = self.confirmed.lock().is_some_and(|at| at.elapsed() < CONFIRMED_FOR);
-        if lately { Ok(()) } else { self.confirm().await }
+        let recent = self.confirmed.lock().is_some_and(|at| at.elapsed() < CONFIRMED_FOR);
+        if recent { Ok(()) } else { self.confirm().await }
     }
 
     /// Performs a ReadIndex. Afterwards, the store has everything that was committed before this call.
     pub async fn confirm(&self) -> Result<(), Failure> {
-        let asked = Instant::now();
-        self.cluster.read_index(asked + CONFIRM_WITHIN).await.map_err(|error| {
+        let started = Instant::now();
+        self.cluster.read_index(started + CONFIRM_TIMEOUT).await.map_err(|error| {
             Failure::not_applied("NO_LEADER", Duration::from_millis(200), error.to_string())
         })?;
         let mut confirmed = self.confirmed.lock();
-        *confirmed = Some(confirmed.map_or(asked, |before| before.max(asked)));
+        *confirmed = Some(confirmed.map_or(started, |before| before.max(started)));
         Ok(())
     }
 
     /// Checks the pass of a call. If the server is in charge, records that it was heard from.
-    pub async fn judge(&self, office: &str, pass: &Pass) -> Result<Verdict, Failure> {
+    pub async fn check_pass(&self, office: &str, pass: &Pass) -> Result<PassStatus, Failure> {
         self.confirmed().await?;
-        let lately = |(known, at): &(Pass, Instant)| known == pass && at.elapsed() < JUDGED_FOR;
-        if self.in_charge.lock().get(office).is_some_and(lately) {
-            return Ok(Verdict::InCharge);
+        let recent = |(known, at): &(Pass, Instant)| known == pass && at.elapsed() < PASS_CACHE_TTL;
+        if self.in_charge.lock().get(office).is_some_and(recent) {
+            return Ok(PassStatus::InCharge);
         }
         let verdict = self.verdict(office, pass).await?;
-        if verdict == Verdict::InCharge {
+        if verdict == PassStatus::InCharge {
             self.heard(office, pass);
         }
         Ok(verdict)
     }
 
     /// Checks a pass against the store, without using the cache or recording the contact.
-    pub async fn verdict(&self, office: &str, pass: &Pass) -> Result<Verdict, Failure> {
+    pub async fn verdict(&self, office: &str, pass: &Pass) -> Result<PassStatus, Failure> {
         let read = || {
-            let outpost = self.query.snapshot().and_then(|snapshot| snapshot.outpost(office));
-            outpost.map(|outpost| outpost.judge(pass)).map_err(|error| {
+            let sync = self.query.snapshot().and_then(|snapshot| snapshot.office_sync(office));
+            sync.map(|sync| sync.check_pass(pass)).map_err(|error| {
                 tracing::error!(office, %error, "an outpost cannot be read");
                 Failure::Internal { detail: "the store cannot be read".into() }
             })
         };
-        if read()? == Verdict::InCharge {
-            return Ok(Verdict::InCharge);
+        if read()? == PassStatus::InCharge {
+            return Ok(PassStatus::InCharge);
         }
         self.confirm().await?;
         read()
@@ -135,10 +135,10 @@ impl Machines {
     }
 
     /// Returns the servers that this node has heard from within the lease period.
-    pub fn heard_here(&self) -> Vec<Heard> {
+    pub fn heard_here(&self) -> Vec<Contact> {
         let mut in_charge = self.in_charge.lock();
         in_charge.retain(|_, (_, at)| millis(at.elapsed()) < LEASE_MS);
-        let heard = |(office, (pass, at)): (&String, &(Pass, Instant))| Heard {
+        let heard = |(office, (pass, at)): (&String, &(Pass, Instant))| Contact {
             office: office.clone(),
             generation: pass.generation,
             ago_ms: millis(at.elapsed()),
@@ -147,35 +147,36 @@ impl Machines {
     }
 
     /// Enters a node's report of the servers it has heard from into the ledger.
-    pub fn take(&self, heard: &[Heard]) {
+    pub fn record_report(&self, heard: &[Contact]) {
         let (mut ledger, now_ms) = (self.ledger.lock(), self.now_ms());
         for heard in heard {
-            ledger.hear(heard, now_ms);
+            ledger.record_contact(heard, now_ms);
         }
     }
 
     /// Decodes a report received from another node, and enters it into the ledger.
-    pub fn hear(&self, from: u64, told: &[u8]) {
-        match codec::decode_wire::<Vec<Heard>>(told) {
-            Ok(heard) => self.take(&heard),
+    pub fn receive_report(&self, from: u64, report: &[u8]) {
+        match codec::decode_wire::<Vec<Contact>>(report) {
+            Ok(heard) => self.record_report(&heard),
             Err(error) => tracing::warn!(from, %error, "what a node tells of offices cannot be read"),
         }
     }
 
     /// Returns whether a call from this office's fenced server should be logged now, and if so restarts the
     /// interval.
-    pub fn names_fenced(&self, office: &str) -> bool {
-        let mut named = self.named.lock();
-        named.retain(|_, at| at.elapsed() < NAME_EVERY);
-        !named.contains_key(office) && named.insert(office.to_owned(), Instant::now()).is_none()
+    pub fn should_log_fenced(&self, office: &str) -> bool {
+        let mut fenced_logged = self.fenced_logged.lock();
+        fenced_logged.retain(|_, at| at.elapsed() < FENCED_LOG_INTERVAL);
+        !fenced_logged.contains_key(office)
+            && fenced_logged.insert(office.to_owned(), Instant::now()).is_none()
     }
 
     /// Acquires a permit for one exchange with an office, or fails if it has too many in progress.
     pub fn exchange(&self, office: &str) -> Result<OwnedSemaphorePermit, Failure> {
         let mut exchanges = self.exchanges.lock();
-        let places =
+        let permits =
             exchanges.entry(office.to_owned()).or_insert_with(|| Arc::new(Semaphore::new(EXCHANGES_MAX)));
-        places.clone().try_acquire_owned().map_err(|_| {
+        permits.clone().try_acquire_owned().map_err(|_| {
             Failure::exhausted("OVERLOADED", format!("the office has {EXCHANGES_MAX} exchanges under way"))
         })
     }

@@ -13,16 +13,16 @@ use crate::{
 use jiff::civil::Date;
 use okno_cluster::api::Proposer;
 use okno_domain::{
-    queue::{Queue, Share, TicketState},
+    queue::{Queue, Subset, TicketState},
     time::{HOUR_MS, MINUTE_MS, local_date},
 };
 use okno_proto::v1::{self, PublicationPart};
-use okno_reports::{FactKind, Period, compute::figures_by_office, measure};
+use okno_reports::{FactKind, Period, compute::measure_values_by_office, measure};
 use std::sync::Arc;
 
 /// The report measures that are published: the code, and Russian and English labels that are clear without
 /// the report.
-const FIGURES: [(&str, &str, &str); 8] = [
+const MEASURES: [(&str, &str, &str); 8] = [
     ("accepted", "Принято заявлений", "Applications accepted"),
     ("issued", "Выдано результатов", "Results handed over"),
     ("done_in_time_share", "Исполнено в срок, %", "Done in time, %"),
@@ -55,7 +55,7 @@ fn put_waits(office: &mut v1::PublishedOffice, queue: &Queue, now_ms: i64) {
 
 fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>, Failure> {
     let (world, now_ms) = (backend.query.world(), now_ms());
-    backend.long_read(|| {
+    backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
         let mut all = Vec::new();
         for office in world.directory.offices() {
@@ -63,7 +63,7 @@ fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>, Failure> {
                 world.directory.timetable(&office.code, &world.catalogue, backend.platform.level());
             let today = local_date(now_ms, office.utc_offset_minutes);
             let has_hours = !world.directory.queue_settings(&office.code).hours.is_empty();
-            let mut shown = v1::PublishedOffice {
+            let mut entry = v1::PublishedOffice {
                 code: office.code.clone(),
                 name: office.name.clone(),
                 address: office.address.clone(),
@@ -72,50 +72,52 @@ fn offices(backend: &NodeBackend) -> Result<Vec<v1::PublishedOffice>, Failure> {
                 days: if has_hours { queue::settings::open_days(&timetable, today) } else { Vec::new() },
                 ..Default::default()
             };
-            let queue = snapshot.queue(&office.code, Share::Tickets)?;
+            let queue = snapshot.queue(&office.code, Subset::Tickets)?;
             if let Some(queue) = queue.filter(|queue| queue.value.day() == Some(today)) {
-                put_waits(&mut shown, &queue.value, now_ms);
+                put_waits(&mut entry, &queue.value, now_ms);
             }
-            all.push(shown);
+            all.push(entry);
         }
         Ok(all)
     })
 }
 
-/// Builds the published measures of an office. `cells` is in the order of [`FIGURES`], and is empty if the
-/// office had no activity. `over` is true if the month has ended.
-fn published(office: &str, name: &str, cells: &[Option<f64>], over: bool) -> v1::PublishedFigures {
+/// Builds the published measures of an office. `cells` is in the order of [`MEASURES`], and is empty if the
+/// office had no activity. `month_over` is true if the month has ended.
+fn published(office: &str, name: &str, cells: &[Option<f64>], month_over: bool) -> v1::PublishedFigures {
     let one = |(at, (code, ru, en)): (usize, (&str, &str, &str))| {
-        let figure = measure::find(code)?;
-        let value = cells.get(at).copied().flatten().or((figure.unit == measure::Unit::Count).then_some(0.0));
+        let measure = measure::find(code)?;
+        let value =
+            cells.get(at).copied().flatten().or((measure.unit == measure::Unit::Count).then_some(0.0));
         // Ratings are hidden until the month ends. An officer who watched the mean change could infer the
         // last visitor's rating.
-        let value = value.filter(|_| over || figure.kind != FactKind::Mark);
-        let scale = (0..figure.unit.digits()).fold(1.0, |scale, _| scale * 10.0);
+        let value = value.filter(|_| month_over || measure.kind != FactKind::Rating);
+        let scale = (0..measure.unit.digits()).fold(1.0, |scale, _| scale * 10.0);
         Some(v1::PublishedFigure {
             code: code.to_owned(),
             name: Some(v1::Text { ru: ru.to_owned(), en: en.to_owned() }),
             value: value.map(|value| (value * scale).round() / scale),
         })
     };
-    let figures = FIGURES.into_iter().enumerate().filter_map(one).collect();
-    v1::PublishedFigures { office: office.to_owned(), name: name.to_owned(), figures }
+    let measures = MEASURES.into_iter().enumerate().filter_map(one).collect();
+    v1::PublishedFigures { office: office.to_owned(), name: name.to_owned(), figures: measures }
 }
 
-async fn figures(backend: &NodeBackend, month: &str) -> Result<Vec<v1::PublishedFigures>, Failure> {
+async fn measures(backend: &NodeBackend, month: &str) -> Result<Vec<v1::PublishedFigures>, Failure> {
     let from: Date = format!("{month}-01").parse().map_err(|_| {
         Failure::field("month", "нужен месяц, например 2026-12", "expected a month such as 2026-12")
     })?;
     let (world, period) = (backend.query.world(), Period { from, to: from.last_of_month() });
     let view = backend.reports.view(backend.cluster.applied_index()).await?;
-    let over = period.to < local_date(now_ms(), 0);
+    let month_over = period.to < local_date(now_ms(), 0);
     let count = move || {
-        let table = figures_by_office(&view, &world.catalogue, period, &FIGURES.map(|(code, ..)| code))?;
+        let table =
+            measure_values_by_office(&view, &world.catalogue, period, &MEASURES.map(|(code, ..)| code))?;
         let offices = world.directory.offices().map(|office| {
             let row = table.rows.iter().find(|row| row.keys.first() == Some(&office.code));
-            published(&office.code, &office.name, row.map_or(&[][..], |row| &row.cells[..]), over)
+            published(&office.code, &office.name, row.map_or(&[][..], |row| &row.cells[..]), month_over)
         });
-        Ok([published("", "", &table.total.cells, over)].into_iter().chain(offices).collect())
+        Ok([published("", "", &table.total.cells, month_over)].into_iter().chain(offices).collect())
     };
     backend.reports.run(count).await
 }
@@ -130,19 +132,19 @@ async fn get_publication(
     _: CallContext,
     message: v1::GetPublicationRequest,
 ) -> Result<v1::GetPublicationResponse, Failure> {
-    let mut answer = v1::GetPublicationResponse { meta: backend.read_meta(), ..Default::default() };
+    let mut response = v1::GetPublicationResponse { meta: backend.read_meta(), ..Default::default() };
     match message.part() {
         PublicationPart::Services => {
             let catalogue = backend.query.world().catalogue.clone();
             let active = catalogue.services().filter(|service| service.active);
-            answer.services =
+            response.services =
                 active.map(|service| catalogue::convert::service(service, &catalogue)).collect();
         }
-        PublicationPart::Offices => answer.offices = offices(&backend)?,
-        PublicationPart::Figures => answer.figures = figures(&backend, &message.month).await?,
+        PublicationPart::Offices => response.offices = offices(&backend)?,
+        PublicationPart::Figures => response.figures = measures(&backend, &message.month).await?,
         PublicationPart::Unspecified => {
             return Err(Failure::field("part", "что опубликовать", "expected services, offices or figures"));
         }
     }
-    Ok(answer)
+    Ok(response)
 }

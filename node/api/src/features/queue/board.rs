@@ -15,7 +15,7 @@ use crate::{
     features::{
         cases::{
             self,
-            watch::{SLOW_MAX, stopping},
+            watch::{STALL_TIMEOUT, stopping},
         },
         directory::lookup::office_unknown,
     },
@@ -25,7 +25,7 @@ use crate::{
 use futures::{Stream, StreamExt};
 use okno_domain::{
     entity::{Entity, EntityRef, Kind},
-    queue::{BOARD_TAIL, BoardEntry, BoardState, Event, Queue, Share, TicketRef},
+    queue::{BOARD_TAIL, BoardEntry, BoardState, Event, Queue, Subset, TicketRef},
     registry::AnyEvent,
 };
 use okno_proto::v1;
@@ -59,14 +59,14 @@ const FRAME_EVERY: Duration = Duration::from_millis(200);
 const FRAME_GAP: Duration = Duration::from_millis(2);
 /// The number of frames that may be sent in a burst after an idle period, which is enough for the boards of
 /// one or two halls.
-const FRAMES_AT_ONCE: u32 = 20;
+const BURST_FRAMES: u32 = 20;
 /// Delayed frames are sent at multiples of this interval, so that one thread wake-up serves several.
 const GRID: Duration = Duration::from_millis(10);
 /// The maximum delay of a frame, even if disconnected boards had reserved slots. It is well below
 /// [`PROGRESS_EVERY`].
-const AHEAD_MAX: Duration = Duration::from_secs(5);
+const DELAY_MAX: Duration = Duration::from_secs(5);
 /// Pause before the journal is read, so that one read covers several commits.
-const GATHER: Duration = Duration::from_millis(50);
+const BATCH_DELAY: Duration = Duration::from_millis(50);
 /// The maximum time without a frame, so that a board can tell that its node is alive.
 const PROGRESS_EVERY: Duration = Duration::from_secs(10);
 /// The maximum number of a queue's commits that are read in one batch.
@@ -76,23 +76,23 @@ const HALL_WAIT_MAX: Duration = Duration::from_secs(5);
 
 /// A bit set in the sequence of frames from an office server. The cluster numbers the same calls differently,
 /// so a board that reconnects to it must appear far ahead and get the full board.
-const OF_AN_OFFICE: u64 = 1 << 62;
+const OFFICE_SEQUENCE_BIT: u64 = 1 << 62;
 
 pub type BoardStream = Pin<Box<dyn Stream<Item = Result<v1::WatchBoardResponse, tonic::Status>> + Send>>;
 
 /// The state of an office's board: the displayed tickets and the latest entries.
 #[derive(Debug, Default)]
-struct Picture {
+struct HallState {
     /// The state includes all commits up to this log index.
     index: u64,
     last: u64,
     tail: VecDeque<Arc<BoardEntry>>,
-    shown: BTreeMap<TicketRef, Shown>,
+    shown: BTreeMap<TicketRef, DisplayedTicket>,
 }
 
 /// A ticket that is called to a window or being served there.
 #[derive(Debug)]
-struct Shown {
+struct DisplayedTicket {
     entry: Arc<BoardEntry>,
     /// The entry to display once the original has left the tail. A hall that starts later cannot know the
     /// original.
@@ -103,33 +103,33 @@ struct Shown {
 #[derive(Debug, PartialEq, Eq)]
 struct Frame {
     sequence: u64,
-    anew: bool,
+    full: bool,
     entries: Vec<Arc<BoardEntry>>,
 }
 
-impl Picture {
+impl HallState {
     fn of(queue: &Queue, index: u64) -> Self {
         let (last, shown) = queue.board();
         let tail = queue.board_tail().map(Arc::clone).collect();
         let shown = shown.into_iter().map(|entry| {
             let beyond_tail = queue.ticket(&entry.ticket).and_then(BoardEntry::beyond_tail).map(Arc::new);
-            (entry.ticket.clone(), Shown { entry, beyond_tail })
+            (entry.ticket.clone(), DisplayedTicket { entry, beyond_tail })
         });
         let shown = shown.collect();
         Self { index, last, tail, shown }
     }
 
-    fn take(&mut self, commit: HistoryEntry) {
+    fn apply(&mut self, commit: HistoryEntry) {
         self.index = commit.index;
         for event in commit.events {
             let AnyEvent::Queue(Event::Moved(moved)) = event else { continue };
             let Some(entry) = BoardEntry::of(&moved, commit.time_ms) else { continue };
             let beyond_tail = BoardEntry::beyond_tail(&moved.ticket).map(Arc::new);
-            self.put(Shown { entry: Arc::new(entry), beyond_tail });
+            self.put(DisplayedTicket { entry: Arc::new(entry), beyond_tail });
         }
     }
 
-    fn put(&mut self, shown: Shown) {
+    fn put(&mut self, shown: DisplayedTicket) {
         let entry = Arc::clone(&shown.entry);
         self.last = entry.sequence;
         self.tail.push_back(Arc::clone(&entry));
@@ -144,7 +144,7 @@ impl Picture {
     }
 
     /// Returns the entry that the full board displays for a ticket. It is the same on every node.
-    fn shows(&self, shown: &Shown) -> Arc<BoardEntry> {
+    fn displayed_entry(&self, shown: &DisplayedTicket) -> Arc<BoardEntry> {
         let old = shown.entry.sequence + BOARD_TAIL <= self.last;
         Arc::clone(shown.beyond_tail.as_ref().filter(|_| old).unwrap_or(&shown.entry))
     }
@@ -164,12 +164,13 @@ impl Picture {
                     .filter(|entry| newest.get(&entry.ticket) == Some(&entry.sequence))
                     .map(Arc::clone)
                     .collect();
-                Frame { sequence: self.last, anew: false, entries }
+                Frame { sequence: self.last, full: false, entries }
             }
             _ => {
-                let mut entries: Vec<_> = self.shown.values().map(|shown| self.shows(shown)).collect();
-                entries.sort_by(|one, other| one.place().cmp(&other.place()));
-                Frame { sequence: self.last, anew: true, entries }
+                let mut entries: Vec<_> =
+                    self.shown.values().map(|shown| self.displayed_entry(shown)).collect();
+                entries.sort_by(|one, other| one.sort_key().cmp(&other.sort_key()));
+                Frame { sequence: self.last, full: true, entries }
             }
         }
     }
@@ -177,17 +178,17 @@ impl Picture {
 
 /// One office's board state on this node, shared by its watchers.
 struct Hall {
-    picture: Mutex<Picture>,
+    picture: Mutex<HallState>,
     /// The state's last sequence and log index. The channel closes when the hall stops.
-    marks: watch::Receiver<(u64, u64)>,
+    position: watch::Receiver<(u64, u64)>,
 }
 
 /// The halls that have watchers on this node. There are at most as many as there are watch streams.
 #[derive(Default)]
 pub struct Boards {
     halls: Mutex<BTreeMap<String, Weak<Hall>>>,
-    pace: Pace,
-    told: BoardFigures,
+    pacer: Pacer,
+    sent: BoardMetrics,
 }
 
 /// Rate-limits frames across all boards with the generic cell rate algorithm (ITU-T I.371). A change on a
@@ -196,29 +197,29 @@ pub struct Boards {
 /// A waiting board holds one slot, and reserves the next only after that has passed. It therefore waits for
 /// at most one frame of every other board.
 #[derive(Debug)]
-struct Pace {
+struct Pacer {
     begun: Instant,
     /// The time when the last reserved slot would end if all frames were evenly spaced.
     through: Mutex<Instant>,
 }
 
-impl Default for Pace {
+impl Default for Pacer {
     fn default() -> Self {
         let begun = Instant::now();
         Self { begun, through: Mutex::new(begun) }
     }
 }
 
-impl Pace {
+impl Pacer {
     /// Reserves a slot for a frame that is ready at `now`, and returns the time to send it.
     fn moment(&self, now: Instant) -> Instant {
         let ahead = {
             let mut through = self.through.lock();
-            let ahead = through.saturating_duration_since(now).min(AHEAD_MAX);
+            let ahead = through.saturating_duration_since(now).min(DELAY_MAX);
             *through = now + ahead + FRAME_GAP;
             ahead
         };
-        let at_once = FRAME_GAP * (FRAMES_AT_ONCE - 1);
+        let at_once = FRAME_GAP * (BURST_FRAMES - 1);
         if ahead <= at_once {
             return now;
         }
@@ -231,7 +232,7 @@ impl Pace {
 
 /// Metrics of all board streams on this node.
 #[derive(Debug, Default)]
-struct BoardFigures {
+struct BoardMetrics {
     streams: AtomicU64,
     frames: AtomicU64,
     entries: AtomicU64,
@@ -241,11 +242,11 @@ struct BoardFigures {
     cut: AtomicU64,
 }
 
-impl BoardFigures {
+impl BoardMetrics {
     /// Counts a frame sent to a board whose sequence was `after`.
     fn frame(&self, after: Option<u64>, frame: &Frame) {
         let entries = frame.entries.len() as u64;
-        let changes = after.filter(|_| !frame.anew).map_or(entries, |after| frame.sequence - after);
+        let changes = after.filter(|_| !frame.full).map_or(entries, |after| frame.sequence - after);
         self.frames.fetch_add(1, Ordering::Relaxed);
         self.entries.fetch_add(entries, Ordering::Relaxed);
         self.coalesced.fetch_add(changes.saturating_sub(entries), Ordering::Relaxed);
@@ -253,21 +254,21 @@ impl BoardFigures {
 }
 
 impl Boards {
-    pub fn figures(&self) -> Vec<(&'static str, f64)> {
+    pub fn metrics(&self) -> Vec<(&'static str, f64)> {
         let halls = self.halls.lock().values().filter(|hall| hall.strong_count() > 0).count();
         let count = |of: &AtomicU64| of.load(Ordering::Relaxed) as f64;
         vec![
             ("halls", halls as f64),
-            ("streams", count(&self.told.streams)),
-            ("frames_total", count(&self.told.frames)),
-            ("entries_total", count(&self.told.entries)),
-            ("entries_coalesced_total", count(&self.told.coalesced)),
-            ("cut_total", count(&self.told.cut)),
+            ("streams", count(&self.sent.streams)),
+            ("frames_total", count(&self.sent.frames)),
+            ("entries_total", count(&self.sent.entries)),
+            ("entries_coalesced_total", count(&self.sent.coalesced)),
+            ("cut_total", count(&self.sent.cut)),
         ]
     }
 
     /// Drops all cached halls, so that new watchers get state that is read afresh.
-    pub fn forget(&self) {
+    pub fn clear(&self) {
         self.halls.lock().clear();
     }
 
@@ -276,25 +277,31 @@ impl Boards {
         let mut halls = self.halls.lock();
         // Replace a hall that has stopped because its journal could not be read.
         let known = halls.get(office).and_then(Weak::upgrade);
-        if let Some(hall) = known.filter(|hall| hall.marks.has_changed().is_ok()) {
+        if let Some(hall) = known.filter(|hall| hall.position.has_changed().is_ok()) {
             return Ok(hall);
         }
         halls.retain(|_, hall| hall.strong_count() > 0);
         let slices = backend.query.subscribe();
-        let picture = picture_now(&backend.query, office)?;
-        let (marks, seen) = watch::channel((picture.last, picture.index));
-        let hall = Arc::new(Hall { picture: Mutex::new(picture), marks: seen });
+        let picture = load_state(&backend.query, office)?;
+        let (position, seen) = watch::channel((picture.last, picture.index));
+        let hall = Arc::new(Hall { picture: Mutex::new(picture), position: seen });
         halls.insert(office.to_owned(), Arc::downgrade(&hall));
-        tokio::spawn(follow(backend.query.clone(), office.to_owned(), Arc::downgrade(&hall), marks, slices));
+        tokio::spawn(follow(
+            backend.query.clone(),
+            office.to_owned(),
+            Arc::downgrade(&hall),
+            position,
+            slices,
+        ));
         Ok(hall)
     }
 }
 
-fn picture_now(query: &Query, office: &str) -> Result<Picture, StorageError> {
+fn load_state(query: &Query, office: &str) -> Result<HallState, StorageError> {
     let snapshot = query.snapshot()?;
-    let queue = snapshot.queue(office, Share::Board)?;
+    let queue = snapshot.queue(office, Subset::Board)?;
     let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
-    Ok(Picture::of(&queue, snapshot.applied_index))
+    Ok(HallState::of(&queue, snapshot.applied_index))
 }
 
 /// Updates a hall's state from the queue's journal until the hall has no watchers.
@@ -302,7 +309,7 @@ async fn follow(
     query: Query,
     office: String,
     hall: Weak<Hall>,
-    marks: watch::Sender<(u64, u64)>,
+    position: watch::Sender<(u64, u64)>,
     mut slices: tokio::sync::broadcast::Receiver<Arc<okno_storage::state::AppliedSlice>>,
 ) {
     let queue = EntityRef { kind: Kind::Queue, id: office.clone() };
@@ -323,20 +330,20 @@ async fn follow(
                 Ok(Err(error)) => {
                     // The watchers get an error and reconnect. Their next read then reports the storage
                     // error.
-                    tracing::error!(office, error = okno_infra::chain(&error), "a board ends");
+                    tracing::error!(office, error = okno_infra::error_chain(&error), "a board ends");
                     return;
                 }
             };
             let full = commits.len() == ROWS_MAX;
             let mut picture = hall.picture.lock();
             for commit in commits {
-                picture.take(commit);
+                picture.apply(commit);
             }
             if !full {
                 picture.index = picture.index.max(through);
             }
             // Cannot fail: the hall itself holds a receiver.
-            let _ = marks.send((picture.last, picture.index));
+            let _ = position.send((picture.last, picture.index));
             if !full {
                 break;
             }
@@ -344,7 +351,7 @@ async fn follow(
         tokio::select! {
             slice = slices.recv() => match slice {
                 Ok(_) | Err(RecvError::Lagged(_)) => {
-                    tokio::time::sleep(GATHER).await;
+                    tokio::time::sleep(BATCH_DELAY).await;
                     slices = slices.resubscribe();
                 }
                 Err(RecvError::Closed) => return,
@@ -365,17 +372,17 @@ pub fn start(
     if directory.office(&message.office).is_none() {
         return Err(office_unknown(&directory, &message.office));
     }
-    backend.platform.holds(&message.office)?;
+    backend.platform.expect_replicated(&message.office)?;
     let permit = backend.watches.clone().try_acquire_owned();
     let permit = permit.map_err(|_| Failure::exhausted("WATCHES_FULL", "too many watches on this node"))?;
-    let hall = backend.long_read(|| backend.boards.hall(backend, &message.office))?;
+    let hall = backend.blocking_read(|| backend.boards.hall(backend, &message.office))?;
     let (frames, received) = mpsc::channel(QUEUE_MAX);
     let (ended, end) = oneshot::channel();
-    let marks = hall.marks.clone();
+    let position = hall.position.clone();
     let board = Board {
         backend: backend.clone(),
         hall,
-        marks,
+        position,
         // On an office server, always start with the full board. The cluster may have sent entries that the
         // replica lacks.
         after: message.after.filter(|_| backend.platform.office().is_none()),
@@ -384,11 +391,11 @@ pub fn start(
         _permit: permit,
     };
     let language = context.language;
-    backend.boards.told.streams.fetch_add(1, Ordering::Relaxed);
+    backend.boards.sent.streams.fetch_add(1, Ordering::Relaxed);
     let counted = Arc::clone(backend);
     tokio::spawn(async move {
         let failure = board.run().await;
-        counted.boards.told.streams.fetch_sub(1, Ordering::Relaxed);
+        counted.boards.sent.streams.fetch_sub(1, Ordering::Relaxed);
         // The board may have disconnected.
         let _ = ended.send(failure);
     });
@@ -402,7 +409,7 @@ pub fn start(
 struct Board {
     backend: Arc<Backend>,
     hall: Arc<Hall>,
-    marks: watch::Receiver<(u64, u64)>,
+    position: watch::Receiver<(u64, u64)>,
     /// The last sequence that the board has received, if any.
     after: Option<u64>,
     /// The hall must reach this log index before the first frame, so that a board never goes back in time
@@ -413,12 +420,12 @@ struct Board {
 }
 
 /// Awaits futures, but stops early if the board disconnects or the node stops.
-struct Stays {
+struct StreamGuard {
     frames: mpsc::Sender<v1::WatchBoardResponse>,
     stop: CancellationToken,
 }
 
-impl Stays {
+impl StreamGuard {
     async fn wait<T>(&self, what: impl Future<Output = T>) -> Result<T, Option<Failure>> {
         tokio::select! {
             came = what => Ok(came),
@@ -431,58 +438,58 @@ impl Stays {
 impl Board {
     /// Sends frames until the board disconnects (`None`) or the stream fails.
     async fn run(mut self) -> Option<Failure> {
-        match self.tell().await {
+        match self.send_frames().await {
             Err(end) => end,
             Ok(never) => match never {},
         }
     }
 
-    async fn tell(&mut self) -> Result<Infallible, Option<Failure>> {
+    async fn send_frames(&mut self) -> Result<Infallible, Option<Failure>> {
         let from_index = self.from_index;
-        let read = self.marks.wait_for(|(_, index)| *index >= from_index);
+        let read = self.position.wait_for(|(_, index)| *index >= from_index);
         match tokio::time::timeout(HALL_WAIT_MAX, read).await {
             Ok(Ok(_)) => {}
             Ok(Err(_)) | Err(_) => return Err(Some(behind())),
         }
-        let stays = Stays { frames: self.frames.clone(), stop: self.backend.stop.clone() };
+        let guard = StreamGuard { frames: self.frames.clone(), stop: self.backend.stop.clone() };
         loop {
             let frame = {
-                let (sequence, _) = *self.marks.borrow_and_update();
+                let (sequence, _) = *self.position.borrow_and_update();
                 let frame = self.hall.picture.lock().since(self.after);
                 debug_assert!(frame.sequence >= sequence, "a picture is no older than its mark");
                 frame
             };
             let sent_at = Instant::now();
-            self.backend.boards.told.frame(self.after, &frame);
+            self.backend.boards.sent.frame(self.after, &frame);
             self.after = Some(frame.sequence);
             self.send(frame).await?;
-            let told = self.after.unwrap_or_default();
-            let news = self.marks.wait_for(|(last, _)| *last > told);
+            let sent = self.after.unwrap_or_default();
+            let news = self.position.wait_for(|(last, _)| *last > sent);
             let progress = sent_at + PROGRESS_EVERY;
-            match stays.wait(tokio::time::timeout_at(progress, news)).await? {
+            match guard.wait(tokio::time::timeout_at(progress, news)).await? {
                 Ok(Ok(_)) => {}
                 Ok(Err(_)) => return Err(Some(behind())),
                 // Nothing has changed, so send an empty frame as a keep-alive.
                 Err(_) => continue,
             }
             // Changes that arrive before the frame's slot are included in it.
-            stays.wait(tokio::time::sleep_until(sent_at + FRAME_EVERY)).await?;
-            let moment = self.backend.boards.pace.moment(Instant::now());
-            stays.wait(tokio::time::sleep_until(moment)).await?;
+            guard.wait(tokio::time::sleep_until(sent_at + FRAME_EVERY)).await?;
+            let moment = self.backend.boards.pacer.moment(Instant::now());
+            guard.wait(tokio::time::sleep_until(moment)).await?;
         }
     }
 
     async fn send(&self, frame: Frame) -> Result<(), Option<Failure>> {
         let response = v1::WatchBoardResponse {
-            sequence: frame.sequence | self.backend.platform.office().map_or(0, |_| OF_AN_OFFICE),
-            anew: frame.anew,
+            sequence: frame.sequence | self.backend.platform.office().map_or(0, |_| OFFICE_SEQUENCE_BIT),
+            anew: frame.full,
             entries: frame.entries.iter().map(|entry| shown(entry)).collect(),
             served_by: self.backend.node_id,
         };
-        match self.frames.send_timeout(response, SLOW_MAX).await {
+        match self.frames.send_timeout(response, STALL_TIMEOUT).await {
             Ok(()) => Ok(()),
             Err(mpsc::error::SendTimeoutError::Timeout(_)) => {
-                self.backend.boards.told.cut.fetch_add(1, Ordering::Relaxed);
+                self.backend.boards.sent.cut.fetch_add(1, Ordering::Relaxed);
                 Err(Some(Failure::exhausted(
                     "WATCH_TOO_SLOW",
                     "nothing was taken for 30 s: resume with the last sequence",
@@ -530,11 +537,11 @@ mod tests {
         Arc::new(BoardEntry { sequence, ticket, window: "1".into(), state, calls: 1, at_ms: 0 })
     }
 
-    fn picture(entries: Vec<Arc<BoardEntry>>) -> Picture {
-        let mut picture = Picture::default();
+    fn picture(entries: Vec<Arc<BoardEntry>>) -> HallState {
+        let mut picture = HallState::default();
         for entry in entries {
             let beyond_tail = Some(Arc::new(BoardEntry { sequence: 0, at_ms: 7, ..(*entry).clone() }));
-            picture.put(Shown { entry, beyond_tail });
+            picture.put(DisplayedTicket { entry, beyond_tail });
         }
         picture
     }
@@ -546,13 +553,13 @@ mod tests {
         let mut all = vec![called(1, 1), called(2, 2)];
         all.extend((3..=BOARD_TAIL).map(|sequence| called(sequence, 3)));
         let mut board = picture(all);
-        let sequences = |board: &Picture| -> Vec<u64> {
+        let sequences = |board: &HallState| -> Vec<u64> {
             board.since(None).entries.iter().map(|entry| entry.sequence).collect()
         };
         assert_eq!(sequences(&board), [1, 2, BOARD_TAIL], "all are in the tail");
         // After two more entries, the first two have left the tail and are derived from their tickets.
         for sequence in BOARD_TAIL + 1..=BOARD_TAIL + 2 {
-            board.put(Shown { entry: called(sequence, 3), beyond_tail: None });
+            board.put(DisplayedTicket { entry: called(sequence, 3), beyond_tail: None });
         }
         assert_eq!(sequences(&board), [0, 0, BOARD_TAIL + 2]);
         let shown = board.since(None).entries;
@@ -567,14 +574,14 @@ mod tests {
         let board = picture(all.clone());
         // Only the first ticket's removal is sent.
         let frame = board.since(Some(3));
-        assert_eq!((frame.sequence, frame.anew), (7, false));
+        assert_eq!((frame.sequence, frame.full), (7, false));
         assert_eq!(frame.entries, [all[1].clone(), all[2].clone(), all[3].clone()]);
         assert_eq!(board.since(Some(6)).entries, [all[3].clone()]);
-        assert_eq!(board.since(Some(7)), Frame { sequence: 7, anew: false, entries: vec![] });
+        assert_eq!(board.since(Some(7)), Frame { sequence: 7, full: false, entries: vec![] });
         // A sequence that is too old, too new or absent gets the full board.
         for after in [Some(2), Some(8), None] {
             let frame = board.since(after);
-            assert!(frame.anew, "{after:?}");
+            assert!(frame.full, "{after:?}");
             assert_eq!(frame.entries, [all[1].clone(), all[3].clone()]);
         }
     }
@@ -585,9 +592,9 @@ mod tests {
         let board = picture(vec![called(4, 1), called(5, 2), entry(6, 1, BoardState::Gone), called(7, 3)]);
         let boards = Boards::default();
         for after in [None, Some(3), Some(7)] {
-            boards.told.frame(after, &board.since(after));
+            boards.sent.frame(after, &board.since(after));
         }
-        let shown = boards.figures();
+        let shown = boards.metrics();
         let value = |name: &str| shown.iter().find(|(known, _)| *known == name).expect("shown").1;
         // The full board has two entries. Three of the four changes are sent, because the first ticket is
         // gone again.
@@ -601,34 +608,34 @@ mod tests {
 
     #[test]
     fn who_changes_alone_is_told_at_once_and_a_thousand_in_turn() {
-        let pace = Pace::default();
-        let ms = |moment: Instant| (moment - pace.begun).as_millis();
-        let at = |ms| pace.begun + Duration::from_millis(ms);
+        let pacer = Pacer::default();
+        let ms = |moment: Instant| (moment - pacer.begun).as_millis();
+        let at = |ms| pacer.begun + Duration::from_millis(ms);
         // Quiet halls never have more than a few frames at once.
         for now in (0..10_000).step_by(40).map(at) {
-            for _ in 0..FRAMES_AT_ONCE {
-                assert_eq!(pace.moment(now), now);
+            for _ in 0..BURST_FRAMES {
+                assert_eq!(pacer.moment(now), now);
             }
         }
         // Of a thousand boards, the first get their frames at once, and the rest evenly, on the grid, within
         // two seconds.
-        let moments: Vec<u128> = (0..1_000).map(|_| ms(pace.moment(at(20_003))) - 20_003).collect();
+        let moments: Vec<u128> = (0..1_000).map(|_| ms(pacer.moment(at(20_003))) - 20_003).collect();
         assert!(moments.is_sorted());
-        assert_eq!(moments.iter().filter(|wait| **wait == 0).count(), FRAMES_AT_ONCE as usize);
-        for (number, wait) in moments.iter().enumerate().skip(FRAMES_AT_ONCE as usize) {
-            let even = 2 * (number as u128 + 1 - u128::from(FRAMES_AT_ONCE));
+        assert_eq!(moments.iter().filter(|wait| **wait == 0).count(), BURST_FRAMES as usize);
+        for (number, wait) in moments.iter().enumerate().skip(BURST_FRAMES as usize) {
+            let even = 2 * (number as u128 + 1 - u128::from(BURST_FRAMES));
             assert!((even..even + 10).contains(wait), "{number}: {wait}");
             assert_eq!((wait + 20_003) % 10, 0);
         }
         // Abandoned slots do not delay other boards for long.
-        let left_behind = (0..10_000).map(|_| ms(pace.moment(at(21_000)))).max();
+        let left_behind = (0..10_000).map(|_| ms(pacer.moment(at(21_000)))).max();
         assert_eq!(left_behind, Some(21_000 + 5_000 - 38 + 8), "on the grid");
         // Each board reserves again after its frame is sent. None waits for more than one frame of each other
         // board.
-        let mut waits = BinaryHeap::from_iter((0..1_000).map(|_| Reverse(pace.moment(at(30_000)))));
+        let mut waits = BinaryHeap::from_iter((0..1_000).map(|_| Reverse(pacer.moment(at(30_000)))));
         for _ in 0..5_000 {
             let Reverse(now) = waits.pop().expect("a thousand");
-            let next = pace.moment(now);
+            let next = pacer.moment(now);
             assert!(next - now <= FRAME_GAP * 1_000 + GRID, "{:?}", next - now);
             waits.push(Reverse(next));
         }
@@ -636,8 +643,8 @@ mod tests {
 
     #[test]
     fn an_empty_board_has_no_past() {
-        let board = Picture::default();
-        assert_eq!(board.since(Some(0)), Frame { sequence: 0, anew: false, entries: vec![] });
-        assert_eq!(board.since(None), Frame { sequence: 0, anew: true, entries: vec![] });
+        let board = HallState::default();
+        assert_eq!(board.since(Some(0)), Frame { sequence: 0, full: false, entries: vec![] });
+        assert_eq!(board.since(None), Frame { sequence: 0, full: true, entries: vec![] });
     }
 }

@@ -13,7 +13,7 @@ use jiff::civil::Date;
 use okno_domain::{
     directory::{Command, Directory},
     entity::{Context, Entity, EntityRef, EventMeta, Fence, Kind, Origin, Principal},
-    queue::{Booking, Queue, Share},
+    queue::{Booking, Queue, Subset},
     time::local_date,
 };
 use okno_infra::identity;
@@ -25,7 +25,7 @@ const PAGE: (u32, u32) = (100, 500);
 
 /// The set of bookings to count.
 #[derive(Debug, Clone, Copy)]
-pub enum Among<'a> {
+pub enum BookingScope<'a> {
     Office(&'a str),
     /// An office's bookings for its current day.
     Today(&'a str),
@@ -33,23 +33,23 @@ pub enum Among<'a> {
 }
 
 impl Backend {
-    fn itself(&self) -> Origin {
+    fn node_origin(&self) -> Origin {
         let principal = Principal { kind: "node".into(), id: self.node_id.to_string() };
         Origin { principal, workstation: String::new() }
     }
 
-    /// Runs `see` with a domain context for an office's queue, at the applied time and with the given
+    /// Runs `read` with a domain context for an office's queue, at the applied time and with the given
     /// directory.
-    pub(crate) fn seeing<T>(
+    pub(crate) fn with_queue_context<T>(
         &self,
         office: &str,
         directory: &Directory,
-        see: impl FnOnce(&Context<'_>) -> T,
+        read: impl FnOnce(&Context<'_>) -> T,
     ) -> T {
-        see(&Context {
+        read(&Context {
             this: &EntityRef { kind: Kind::Queue, id: office.to_owned() },
             now_ms: self.query.applied().1,
-            origin: &self.itself(),
+            origin: &self.node_origin(),
             request_id: uuid::Uuid::nil(),
             catalogue: &self.query.world().catalogue,
             directory,
@@ -61,7 +61,7 @@ impl Backend {
     /// Returns the slots that can be booked now.
     pub(crate) fn free_slots(&self, queue: &Queue, service: &str, day: Date) -> Vec<i64> {
         let directory = self.query.world().directory.clone();
-        self.seeing(queue.office(), &directory, |context| queue.free_slots(service, day, context))
+        self.with_queue_context(queue.office(), &directory, |context| queue.free_slots(service, day, context))
     }
 
     /// Returns the number of hindered bookings after a change. Returns `None` if they cannot be counted, for
@@ -70,7 +70,7 @@ impl Backend {
         &self,
         context: &CallContext,
         change: Option<&v1::WriteMeta>,
-        among: Among<'_>,
+        scope: BookingScope<'_>,
     ) -> Option<u32> {
         self.wait_applied(context, change?.applied_index).await.ok()?;
         let directory = self.query.world().directory.clone();
@@ -78,15 +78,18 @@ impl Backend {
             let offset_minutes = directory.office(office).map_or(0, |office| office.utc_offset_minutes);
             local_date(self.query.applied().1, offset_minutes)
         };
-        let count = |office: &str, day| {
-            let queue = self.long_read(|| self.query.queue(office, Share::Bookings(day))).ok()?;
-            let Some(queue) = queue else { return Some(0) };
-            Some(self.seeing(office, &directory, |context| queue.value.hindered(day, context).len()))
-        };
-        let hindered = match among {
-            Among::Office(office) => count(office, None)?,
-            Among::Today(office) => count(office, Some(today(office)))?,
-            Among::AllOffices => {
+        let count =
+            |office: &str, day| {
+                let queue = self.blocking_read(|| self.query.queue(office, Subset::Bookings(day))).ok()?;
+                let Some(queue) = queue else { return Some(0) };
+                Some(self.with_queue_context(office, &directory, |context| {
+                    queue.value.hindered(day, context).len()
+                }))
+            };
+        let hindered = match scope {
+            BookingScope::Office(office) => count(office, None)?,
+            BookingScope::Today(office) => count(office, Some(today(office)))?,
+            BookingScope::AllOffices => {
                 directory.offices().map(|office| count(&office.code, None)).sum::<Option<_>>()?
             }
         };
@@ -95,7 +98,7 @@ impl Backend {
 
     /// Returns the directory as it would be with different queue settings or without one window, for a
     /// preview. Nothing is committed.
-    pub(crate) fn tried(
+    pub(crate) fn preview_directory(
         &self,
         office: &str,
         settings: Option<v1::QueueSettings>,
@@ -107,7 +110,7 @@ impl Backend {
         });
         let mut commands: Vec<Command> = settings.transpose()?.into_iter().collect();
         if !without_window.is_empty() {
-            let number = lookup::window_typed(&present, office, without_window);
+            let number = lookup::resolve_window(&present, office, without_window);
             commands.push(Command::RemoveWindow { office: office.to_owned(), number });
         }
         if commands.is_empty() {
@@ -115,8 +118,9 @@ impl Backend {
         }
         let mut directory = Directory::clone(&present);
         for command in &commands {
-            let decision = self.seeing(office, &present, |context| directory.decide(command, context));
-            let meta = EventMeta { time_ms: self.query.applied().1, origin: self.itself() };
+            let decision =
+                self.with_queue_context(office, &present, |context| directory.decide(command, context));
+            let meta = EventMeta { time_ms: self.query.applied().1, origin: self.node_origin() };
             let events = decision.map_err(Failure::Refused)?.events;
             events.iter().for_each(|event| directory.evolve(event, &meta));
         }
@@ -128,39 +132,40 @@ impl Backend {
         context: &CallContext,
         mut message: v1::ListBookingsRequest,
     ) -> Result<v1::ListBookingsResponse, Failure> {
-        message.office = self.office_typed(&message.office);
+        message.office = self.resolve_office(&message.office);
         let office = message.office.as_str();
         required("office", office)?;
         let day = wire::date_opt("day", &message.day)?;
         let mut filter = format!("{office}\0{}", message.day).into_bytes();
         if message.hindered {
-            let asked = v1::ListBookingsRequest {
+            let query = v1::ListBookingsRequest {
                 read: None,
                 page_size: 0,
                 page_token: String::new(),
                 ..message.clone()
             };
-            filter.extend(asked.encode_to_vec());
+            filter.extend(query.encode_to_vec());
         }
         let page = self.page(context, message.page_size, PAGE, &filter, &message.page_token)?;
-        self.read_point(context, message.read.as_ref()).await?;
+        self.read_barrier(context, message.read.as_ref()).await?;
         self.check_office(context, office)?;
         self.record_read(context, &format!("bookings of {office}"))?;
         let meta = self.read_meta();
-        let directory = self.tried(office, message.settings.clone(), &message.without_window)?;
-        let queue = self.queue_of(context, office, Share::Bookings(day)).await?;
+        let directory = self.preview_directory(office, message.settings.clone(), &message.without_window)?;
+        let queue = self.queue_of(context, office, Subset::Bookings(day)).await?;
         let queue = queue.map_or_else(|| Queue::empty(office), |read| read.value);
-        let (bookings, next_page_token) = self.seeing(office, &directory, |seen| {
-            let shown = |booking: &&Booking| {
+        let (bookings, next_page_token) = self.with_queue_context(office, &directory, |queue_context| {
+            let visible = |booking: &&Booking| {
                 day.is_none_or(|day| booking.booking.day == day)
                     && may_see(context, booking)
-                    && (!message.hindered || queue.hindrance(booking, seen).is_some())
+                    && (!message.hindered || queue.hindrance(booking, queue_context).is_some())
             };
-            let named = queue.bookings().filter(shown).map(|booking| (booking.booking.part_name(), booking));
+            let named =
+                queue.bookings().filter(visible).map(|booking| (booking.booking.part_name(), booking));
             let (found, next) = self.page_by_text(context, &page, &filter, named, |(name, _)| name);
-            let found = found
-                .into_iter()
-                .map(|(_, booking)| convert::booking(office, booking, queue.hindrance(booking, seen)));
+            let found = found.into_iter().map(|(_, booking)| {
+                convert::booking(office, booking, queue.hindrance(booking, queue_context))
+            });
             (found.collect(), next)
         });
         Ok(v1::ListBookingsResponse { meta, bookings, next_page_token })

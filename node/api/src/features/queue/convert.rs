@@ -8,8 +8,8 @@ use crate::{
 use jiff::civil::Date;
 use okno_domain::{
     queue::{
-        Booking, BookingRef, BookingState, Closing, Consultation, Desk, DeskState, Destination, Hindrance,
-        Purpose, Statistics, Tally, Ticket, TicketState, VisitOutcome,
+        Booking, BookingRef, BookingState, Closing, Consultation, Destination, Hindrance, Purpose,
+        Statistics, Tally, Ticket, TicketState, VisitOutcome, WindowRecord, WindowState,
     },
     typed,
 };
@@ -105,9 +105,9 @@ fn closing(state: &TicketState) -> v1::TicketClosing {
 }
 
 /// Converts a ticket for a caller of the given kind. Only staff and their workstations get the ticket's note.
-pub fn ticket_for(reader: Kind, office: &str, shown: &Ticket) -> v1::Ticket {
+pub fn ticket_for(reader: Kind, office: &str, view: &Ticket) -> v1::Ticket {
     let note = match reader {
-        Kind::Operator | Kind::Workstation | Kind::Auditor | Kind::Admin => shown.note.clone(),
+        Kind::Operator | Kind::Workstation | Kind::Auditor | Kind::Admin => view.note.clone(),
         Kind::Peer
         | Kind::Kiosk
         | Kind::Board
@@ -118,7 +118,7 @@ pub fn ticket_for(reader: Kind, office: &str, shown: &Ticket) -> v1::Ticket {
         | Kind::Partner
         | Kind::Office => String::new(),
     };
-    v1::Ticket { note, ..ticket(office, shown) }
+    v1::Ticket { note, ..ticket(office, view) }
 }
 
 /// Converts a ticket without its note, so that any caller may see it.
@@ -228,32 +228,37 @@ pub fn consultation(consultation: &Consultation) -> v1::Consultation {
 
 /// Converts a window's state for the day `today`. A window that was not opened on that day is closed,
 /// whatever its earlier state. Its attendance does not depend on the day.
-pub fn desk(window: &str, today: Date, desk: Option<&Desk>, at_window: Option<v1::Ticket>) -> v1::Desk {
-    let mut shown = v1::Desk {
+pub fn desk(
+    window: &str,
+    today: Date,
+    desk: Option<&WindowRecord>,
+    at_window: Option<v1::Ticket>,
+) -> v1::Desk {
+    let mut view = v1::Desk {
         window: window.to_owned(),
         state: v1::DeskState::Closed.into(),
         ticket: at_window,
         ..v1::Desk::default()
     };
-    let Some(desk) = desk else { return shown };
-    shown.attached = desk.leased;
+    let Some(desk) = desk else { return view };
+    view.attached = desk.leased;
     if let Some(unattended) = desk.unattended {
-        shown.unattended = true;
-        shown.unattended_since = timestamp(unattended.since_ms);
-        shown.unattended_until = timestamp(unattended.until_ms);
+        view.unattended = true;
+        view.unattended_since = timestamp(unattended.since_ms);
+        view.unattended_until = timestamp(unattended.until_ms);
     }
     if desk.day == today {
         let (state, break_until) = match desk.state {
-            DeskState::Open => (v1::DeskState::Open, None),
-            DeskState::Break { until_ms } => (v1::DeskState::Break, timestamp(until_ms)),
-            DeskState::Closed => (v1::DeskState::Closed, None),
+            WindowState::Open => (v1::DeskState::Open, None),
+            WindowState::Break { until_ms } => (v1::DeskState::Break, timestamp(until_ms)),
+            WindowState::Closed => (v1::DeskState::Closed, None),
         };
-        shown.state = state.into();
-        shown.break_until = break_until;
-        shown.changed_at = timestamp(desk.changed_ms);
-        shown.officer.clone_from(&desk.officer);
+        view.state = state.into();
+        view.break_until = break_until;
+        view.changed_at = timestamp(desk.changed_ms);
+        view.officer.clone_from(&desk.officer);
     }
-    shown
+    view
 }
 
 /// The percentile that is reported with each average.
@@ -282,11 +287,11 @@ fn with_consultations(
     tallies: &BTreeMap<String, Tally>,
     consultations: &BTreeMap<String, u32>,
 ) -> BTreeMap<String, v1::QueueTally> {
-    let mut shown: BTreeMap<_, _> = tallies.iter().map(|(key, of)| (key.clone(), tally(of))).collect();
+    let mut view: BTreeMap<_, _> = tallies.iter().map(|(key, of)| (key.clone(), tally(of))).collect();
     for (key, number) in consultations {
-        shown.entry(key.clone()).or_default().consultations = *number;
+        view.entry(key.clone()).or_default().consultations = *number;
     }
-    shown
+    view
 }
 
 pub fn statistics(meta: Option<v1::ReadMeta>, statistics: &Statistics) -> v1::GetQueueStatisticsResponse {

@@ -5,10 +5,10 @@ use crate::{
     failure::Failure,
     wire::{Converted, timestamp},
 };
-use okno_domain::queue::{Destination, OutsideEvent, OutsideHappened};
+use okno_domain::queue::{Destination, ExternalEvent, ExternalEventKind};
 use okno_proto::v1::{self, OutsideKind};
 
-fn to_from(event: &v1::OutsideEvent) -> Converted<Destination> {
+fn destination_from(event: &v1::OutsideEvent) -> Converted<Destination> {
     match (event.to_window.as_str(), event.to_service.as_str()) {
         (window, "") if !window.is_empty() => Ok(Destination::Window(window.to_owned())),
         ("", service) if !service.is_empty() => Ok(Destination::Service(service.to_owned())),
@@ -20,7 +20,7 @@ fn to_from(event: &v1::OutsideEvent) -> Converted<Destination> {
     }
 }
 
-pub fn event_from(event: Option<v1::OutsideEvent>) -> Converted<OutsideEvent> {
+pub fn event_from(event: Option<v1::OutsideEvent>) -> Converted<ExternalEvent> {
     let event = event.unwrap_or_default();
     let kind = match OutsideKind::try_from(event.kind) {
         Ok(OutsideKind::Unspecified) | Err(_) => {
@@ -34,25 +34,25 @@ pub fn event_from(event: Option<v1::OutsideEvent>) -> Converted<OutsideEvent> {
     };
     let window = event.window.clone();
     let happened = match kind {
-        OutsideKind::Unspecified | OutsideKind::Registered => OutsideHappened::Registered {
+        OutsideKind::Unspecified | OutsideKind::Registered => ExternalEventKind::Registered {
             purpose: purpose_from(event.purpose)?,
             service: event.service.clone(),
             category: event.category.clone(),
         },
-        OutsideKind::Called => OutsideHappened::Called { window },
-        OutsideKind::CalledAgain => OutsideHappened::CalledAgain { window },
-        OutsideKind::Begun => OutsideHappened::Begun { window },
+        OutsideKind::Called => ExternalEventKind::Called { window },
+        OutsideKind::CalledAgain => ExternalEventKind::CalledAgain { window },
+        OutsideKind::Begun => ExternalEventKind::Begun { window },
         OutsideKind::PutOff => {
-            OutsideHappened::PutOff { window, minutes: minutes_from("event.minutes", event.minutes)? }
+            ExternalEventKind::PutOff { window, minutes: minutes_from("event.minutes", event.minutes)? }
         }
-        OutsideKind::CameBack => OutsideHappened::CameBack,
-        OutsideKind::Redirected => OutsideHappened::Redirected { window, to: to_from(&event)? },
-        OutsideKind::Returned => OutsideHappened::Returned { window },
-        OutsideKind::Finished => OutsideHappened::Finished { window },
-        OutsideKind::DidNotCome => OutsideHappened::DidNotCome { window },
-        OutsideKind::Left => OutsideHappened::Left,
+        OutsideKind::CameBack => ExternalEventKind::CameBack,
+        OutsideKind::Redirected => ExternalEventKind::Redirected { window, to: destination_from(&event)? },
+        OutsideKind::Returned => ExternalEventKind::Returned { window },
+        OutsideKind::Finished => ExternalEventKind::Finished { window },
+        OutsideKind::DidNotCome => ExternalEventKind::DidNotCome { window },
+        OutsideKind::Left => ExternalEventKind::Left,
     };
-    Ok(OutsideEvent {
+    Ok(ExternalEvent {
         system: event.system,
         id: event.id,
         ticket: event.ticket,
@@ -61,8 +61,8 @@ pub fn event_from(event: Option<v1::OutsideEvent>) -> Converted<OutsideEvent> {
     })
 }
 
-pub fn event(event: &OutsideEvent) -> v1::OutsideEvent {
-    let mut told = v1::OutsideEvent {
+pub fn event(event: &ExternalEvent) -> v1::OutsideEvent {
+    let mut message = v1::OutsideEvent {
         system: event.system.clone(),
         id: event.id.clone(),
         ticket: event.ticket.clone(),
@@ -70,35 +70,35 @@ pub fn event(event: &OutsideEvent) -> v1::OutsideEvent {
         ..v1::OutsideEvent::default()
     };
     let (kind, window) = match &event.happened {
-        OutsideHappened::Registered { purpose: why, service, category } => {
-            told.purpose = purpose(*why).into();
-            told.service.clone_from(service);
-            told.category.clone_from(category);
+        ExternalEventKind::Registered { purpose: why, service, category } => {
+            message.purpose = purpose(*why).into();
+            message.service.clone_from(service);
+            message.category.clone_from(category);
             (OutsideKind::Registered, "")
         }
-        OutsideHappened::Called { window } => (OutsideKind::Called, window.as_str()),
-        OutsideHappened::CalledAgain { window } => (OutsideKind::CalledAgain, window.as_str()),
-        OutsideHappened::Begun { window } => (OutsideKind::Begun, window.as_str()),
-        OutsideHappened::PutOff { window, minutes } => {
-            told.minutes = u32::from(*minutes);
+        ExternalEventKind::Called { window } => (OutsideKind::Called, window.as_str()),
+        ExternalEventKind::CalledAgain { window } => (OutsideKind::CalledAgain, window.as_str()),
+        ExternalEventKind::Begun { window } => (OutsideKind::Begun, window.as_str()),
+        ExternalEventKind::PutOff { window, minutes } => {
+            message.minutes = u32::from(*minutes);
             (OutsideKind::PutOff, window.as_str())
         }
-        OutsideHappened::CameBack => (OutsideKind::CameBack, ""),
-        OutsideHappened::Redirected { window, to } => {
+        ExternalEventKind::CameBack => (OutsideKind::CameBack, ""),
+        ExternalEventKind::Redirected { window, to } => {
             match to {
-                Destination::Window(window) => told.to_window.clone_from(window),
-                Destination::Service(service) => told.to_service.clone_from(service),
+                Destination::Window(window) => message.to_window.clone_from(window),
+                Destination::Service(service) => message.to_service.clone_from(service),
             }
             (OutsideKind::Redirected, window.as_str())
         }
-        OutsideHappened::Returned { window } => (OutsideKind::Returned, window.as_str()),
-        OutsideHappened::Finished { window } => (OutsideKind::Finished, window.as_str()),
-        OutsideHappened::DidNotCome { window } => (OutsideKind::DidNotCome, window.as_str()),
-        OutsideHappened::Left => (OutsideKind::Left, ""),
+        ExternalEventKind::Returned { window } => (OutsideKind::Returned, window.as_str()),
+        ExternalEventKind::Finished { window } => (OutsideKind::Finished, window.as_str()),
+        ExternalEventKind::DidNotCome { window } => (OutsideKind::DidNotCome, window.as_str()),
+        ExternalEventKind::Left => (OutsideKind::Left, ""),
     };
-    told.kind = kind.into();
-    window.clone_into(&mut told.window);
-    told
+    message.kind = kind.into();
+    window.clone_into(&mut message.window);
+    message
 }
 
 #[cfg(test)]
@@ -110,32 +110,32 @@ mod tests {
     fn what_is_told_is_taken_as_it_was_meant() {
         let window = || "5".to_owned();
         let all = [
-            OutsideHappened::Registered {
+            ExternalEventKind::Registered {
                 purpose: Purpose::AskStatus,
                 service: "paper".into(),
                 category: "veterans".into(),
             },
-            OutsideHappened::Called { window: window() },
-            OutsideHappened::CalledAgain { window: window() },
-            OutsideHappened::Begun { window: window() },
-            OutsideHappened::PutOff { window: window(), minutes: 7 },
-            OutsideHappened::CameBack,
-            OutsideHappened::Redirected { window: window(), to: Destination::Window("6".into()) },
-            OutsideHappened::Redirected { window: window(), to: Destination::Service("paper".into()) },
-            OutsideHappened::Returned { window: window() },
-            OutsideHappened::Finished { window: window() },
-            OutsideHappened::DidNotCome { window: window() },
-            OutsideHappened::Left,
+            ExternalEventKind::Called { window: window() },
+            ExternalEventKind::CalledAgain { window: window() },
+            ExternalEventKind::Begun { window: window() },
+            ExternalEventKind::PutOff { window: window(), minutes: 7 },
+            ExternalEventKind::CameBack,
+            ExternalEventKind::Redirected { window: window(), to: Destination::Window("6".into()) },
+            ExternalEventKind::Redirected { window: window(), to: Destination::Service("paper".into()) },
+            ExternalEventKind::Returned { window: window() },
+            ExternalEventKind::Finished { window: window() },
+            ExternalEventKind::DidNotCome { window: window() },
+            ExternalEventKind::Left,
         ];
         for happened in all {
-            let meant = OutsideEvent {
+            let original = ExternalEvent {
                 system: "quee".into(),
                 id: "1".into(),
                 ticket: "A1".into(),
                 at_ms: 1_772_420_400_123,
                 happened,
             };
-            assert_eq!(event_from(Some(event(&meant))), Ok(meant));
+            assert_eq!(event_from(Some(event(&original))), Ok(original));
         }
     }
 

@@ -8,9 +8,9 @@ pub(crate) mod external;
 pub(crate) mod settings;
 pub(crate) mod stream;
 
-use self::bookings::Among;
+use self::bookings::BookingScope;
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     features::{cases, directory::lookup},
     middleware::CallContext,
@@ -21,7 +21,7 @@ use crate::{
 use okno_domain::{
     directory::Role,
     entity::{Entity, EntityRef, Kind, RefusalClass},
-    queue::{Command, Queue, Reply, Share, Ticket},
+    queue::{Command, Queue, Reply, Subset, Ticket},
     time::local_date,
 };
 use okno_proto::v1::{self};
@@ -39,7 +39,7 @@ impl Backend {
         command: Command,
     ) -> Result<(Reply, Option<v1::WriteMeta>), Failure> {
         required("office", office)?;
-        let command = lookup::with_window_typed(&self.query.world().directory, office, command);
+        let command = lookup::resolve_windows(&self.query.world().directory, office, command);
         let target = EntityRef { kind: Kind::Queue, id: office.to_owned() };
         self.command_to::<Queue>(context, request, target, command).await
     }
@@ -52,7 +52,7 @@ impl Backend {
         command: Command,
     ) -> Result<(Option<v1::Ticket>, Option<v1::WriteMeta>), Failure> {
         let (reply, meta) = self.queue_command(context, request, office, command).await?;
-        let ticket = reply.ticket().ok_or_else(wrong_reply)?;
+        let ticket = reply.ticket().ok_or_else(unexpected_reply)?;
         Ok((Some(convert::ticket_for(context.caller().kind, office, &ticket)), meta))
     }
 
@@ -68,7 +68,7 @@ impl Backend {
             (Reply::Window(window), meta) => {
                 Ok((Some(convert::desk(&window.window, window.day, Some(&window), None)), meta))
             }
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 
@@ -81,7 +81,7 @@ impl Backend {
     ) -> Result<(Option<v1::Booking>, Option<v1::WriteMeta>), Failure> {
         match self.queue_command(context, request, office, command).await? {
             (Reply::Booking(booking), meta) => Ok((Some(convert::booking(office, &booking, None)), meta)),
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 
@@ -162,14 +162,14 @@ async fn take_ticket(
     request: WriteRequest,
     mut message: v1::TakeTicketRequest,
 ) -> Result<v1::TakeTicketResponse, Failure> {
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let command = Command::TakeTicket {
         purpose: convert::purpose_from(message.purpose)?,
         service: message.service,
         category: message.category,
     };
     let (reply, meta) = backend.queue_command(&context, request, &message.office, command).await?;
-    let (ticket, ahead) = reply.given().ok_or_else(wrong_reply)?;
+    let (ticket, ahead) = reply.given().ok_or_else(unexpected_reply)?;
     let ticket = Some(convert::ticket(&message.office, &ticket));
     Ok(v1::TakeTicketResponse { meta, ticket, ahead })
 }
@@ -180,7 +180,7 @@ async fn call_next(
     request: WriteRequest,
     message: v1::CallNextRequest,
 ) -> Result<v1::CallNextResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     required("window", &message.window)?;
     let command = Command::CallNext { window: message.window };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
@@ -193,7 +193,7 @@ async fn begin_service(
     request: WriteRequest,
     message: v1::BeginServiceRequest,
 ) -> Result<v1::BeginServiceResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::Begin { ticket: named(message.ticket)?, window: message.window };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
     Ok(v1::BeginServiceResponse { meta, ticket })
@@ -205,7 +205,7 @@ async fn finish_service(
     request: WriteRequest,
     message: v1::FinishServiceRequest,
 ) -> Result<v1::FinishServiceResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let outcome = convert::outcome_from(message.outcome)?;
     let command = Command::Finish { ticket: named(message.ticket)?, window: message.window, outcome };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
@@ -218,7 +218,7 @@ async fn list_tickets(
     mut message: v1::ListTicketsRequest,
 ) -> Result<v1::ListTicketsResponse, Failure> {
     required("office", &message.office)?;
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let mut states = message.states.clone();
     states.sort_unstable();
     states.dedup();
@@ -227,9 +227,9 @@ async fn list_tickets(
     }
     let filter = format!("{}\0{states:?}", message.office);
     let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
-    let queue = backend.queue_of(&context, &message.office, Share::Tickets).await?;
+    let queue = backend.queue_of(&context, &message.office, Subset::Tickets).await?;
     let queue = queue.as_ref().map(|read| &read.value);
     let wanted =
         |ticket: &&Ticket| states.is_empty() || states.contains(&i32::from(convert::state(&ticket.state)));
@@ -248,7 +248,7 @@ async fn call_number(
     request: WriteRequest,
     message: v1::CallNumberRequest,
 ) -> Result<v1::CallNumberResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     required("window", &message.window)?;
     let command = Command::CallNumber { ticket: named(message.ticket)?, window: message.window };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
@@ -261,7 +261,7 @@ async fn call_again(
     request: WriteRequest,
     message: v1::CallAgainRequest,
 ) -> Result<v1::CallAgainResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::CallAgain { ticket: named(message.ticket)?, window: message.window };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
     Ok(v1::CallAgainResponse { meta, ticket })
@@ -273,7 +273,7 @@ async fn put_off_ticket(
     request: WriteRequest,
     message: v1::PutOffTicketRequest,
 ) -> Result<v1::PutOffTicketResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let minutes = convert::minutes_from("minutes", message.minutes)?;
     let command = Command::PutOff { ticket: named(message.ticket)?, window: message.window, minutes };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
@@ -286,7 +286,7 @@ async fn redirect_ticket(
     request: WriteRequest,
     message: v1::RedirectTicketRequest,
 ) -> Result<v1::RedirectTicketResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let to = convert::destination_from(message.to)?;
     let command = Command::Redirect { ticket: named(message.ticket)?, window: message.window, to };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
@@ -299,7 +299,7 @@ async fn bind_ticket(
     request: WriteRequest,
     message: v1::BindTicketRequest,
 ) -> Result<v1::BindTicketResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::Bind { ticket: named(message.ticket)?, window: message.window };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
     Ok(v1::BindTicketResponse { meta, ticket })
@@ -311,7 +311,7 @@ async fn return_ticket(
     request: WriteRequest,
     message: v1::ReturnTicketRequest,
 ) -> Result<v1::ReturnTicketResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::ReturnToQueue { ticket: named(message.ticket)?, window: message.window };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
     Ok(v1::ReturnTicketResponse { meta, ticket })
@@ -323,7 +323,7 @@ async fn leave_queue(
     request: WriteRequest,
     message: v1::LeaveQueueRequest,
 ) -> Result<v1::LeaveQueueResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::Leave { ticket: named(message.ticket)? };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
     Ok(v1::LeaveQueueResponse { meta, ticket })
@@ -335,7 +335,7 @@ async fn set_ticket_note(
     request: WriteRequest,
     message: v1::SetTicketNoteRequest,
 ) -> Result<v1::SetTicketNoteResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::SetNote { ticket: named(message.ticket)?, note: message.note };
     let (ticket, meta) = backend.ticket_command(&context, request, &office, command).await?;
     Ok(v1::SetTicketNoteResponse { meta, ticket })
@@ -347,7 +347,7 @@ async fn record_consultation(
     request: WriteRequest,
     mut message: v1::RecordConsultationRequest,
 ) -> Result<v1::RecordConsultationResponse, Failure> {
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let command = Command::Consult {
         window: message.window,
         ticket: message.ticket.map(|ticket| named(Some(ticket))).transpose()?,
@@ -359,7 +359,7 @@ async fn record_consultation(
             let consultation = Some(convert::consultation(&consultation));
             Ok(v1::RecordConsultationResponse { meta, consultation })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -369,15 +369,15 @@ async fn list_consultations(
     mut message: v1::ListConsultationsRequest,
 ) -> Result<v1::ListConsultationsResponse, Failure> {
     required("office", &message.office)?;
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let day = date("day", &message.day)?;
     let filter = format!("{}\0{day}", message.office);
     let page = backend.page(&context, message.page_size, PAGE, filter.as_bytes(), &message.page_token)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     backend.check_office(&context, &message.office)?;
     backend.record_read(&context, &format!("consultations of {} on {day}", message.office))?;
     let meta = backend.read_meta();
-    let queue = backend.queue_of(&context, &message.office, Share::Consultations(day)).await?;
+    let queue = backend.queue_of(&context, &message.office, Subset::Consultations(day)).await?;
     let consultations = queue.as_ref().into_iter().flat_map(|read| read.value.consultations(day));
     let named = consultations.map(|consultation| (consultation.part_name(), consultation));
     let (found, next_page_token) =
@@ -393,7 +393,7 @@ async fn open_window(
     message: v1::OpenWindowRequest,
 ) -> Result<v1::OpenWindowResponse, Failure> {
     required("window", &message.window)?;
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::OpenWindow { window: message.window };
     let (desk, meta) = backend.window_command(&context, request, &office, command).await?;
     Ok(v1::OpenWindowResponse { meta, desk })
@@ -406,7 +406,7 @@ async fn close_window(
     message: v1::CloseWindowRequest,
 ) -> Result<v1::CloseWindowResponse, Failure> {
     required("window", &message.window)?;
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::CloseWindow { window: message.window };
     let (desk, meta) = backend.window_command(&context, request, &office, command).await?;
     Ok(v1::CloseWindowResponse { meta, desk })
@@ -419,7 +419,7 @@ async fn start_break(
     message: v1::StartBreakRequest,
 ) -> Result<v1::StartBreakResponse, Failure> {
     required("window", &message.window)?;
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let minutes = convert::minutes_from("minutes", message.minutes)?;
     let command = Command::StartBreak { window: message.window, minutes };
     let (desk, meta) = backend.window_command(&context, request, &office, command).await?;
@@ -432,14 +432,14 @@ async fn list_desks(
     mut message: v1::ListDesksRequest,
 ) -> Result<v1::ListDesksResponse, Failure> {
     required("office", &message.office)?;
-    message.office = backend.office_typed(&message.office);
-    backend.read_point(&context, message.read.as_ref()).await?;
+    message.office = backend.resolve_office(&message.office);
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
-    let queue = backend.queue_of(&context, &message.office, Share::Hall).await?;
+    let queue = backend.queue_of(&context, &message.office, Subset::Hall).await?;
     let queue = queue.as_ref().map(|read| &read.value);
     let world = backend.query.world();
     let offset = world.directory.office(&message.office).map_or(0, |office| office.utc_offset_minutes);
-    let asked = lookup::window_typed(&world.directory, &message.office, &message.window);
+    let asked = lookup::resolve_window(&world.directory, &message.office, &message.window);
     let date = local_date(backend.query.applied().1, offset);
     let today = queue.and_then(Queue::day).map_or(date, |day| day.max(date));
     let reader = context.caller().kind;
@@ -465,14 +465,14 @@ async fn close_day(
     request: WriteRequest,
     mut message: v1::CloseDayRequest,
 ) -> Result<v1::CloseDayResponse, Failure> {
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     match backend.queue_command(&context, request, &message.office, Command::CloseDay).await? {
         (Reply::DayClosed { left }, meta) => {
-            let today = Among::Today(&message.office);
+            let today = BookingScope::Today(&message.office);
             let hindered_bookings = backend.hindered_after(&context, meta.as_ref(), today).await;
             Ok(v1::CloseDayResponse { meta, left, hindered_bookings })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -482,7 +482,7 @@ async fn book_slot(
     request: WriteRequest,
     message: v1::BookSlotRequest,
 ) -> Result<v1::BookSlotResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::Book {
         purpose: convert::purpose_from(message.purpose)?,
         slot_ms: convert::moment_from("slot", message.slot)?,
@@ -500,7 +500,7 @@ async fn cancel_booking(
     request: WriteRequest,
     mut message: v1::CancelBookingRequest,
 ) -> Result<v1::CancelBookingResponse, Failure> {
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let command = Command::CancelBooking { booking: convert::booking_from(message.booking)? };
     let (booking, meta) = backend.booking_command(&context, request, &message.office, command).await?;
     Ok(v1::CancelBookingResponse { meta, booking })
@@ -512,10 +512,10 @@ async fn check_in(
     request: WriteRequest,
     mut message: v1::CheckInRequest,
 ) -> Result<v1::CheckInResponse, Failure> {
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let command = Command::CheckIn { booking: convert::booking_from(message.booking)? };
     let (reply, meta) = backend.queue_command(&context, request, &message.office, command).await?;
-    let (ticket, ahead) = reply.given().ok_or_else(wrong_reply)?;
+    let (ticket, ahead) = reply.given().ok_or_else(unexpected_reply)?;
     let ticket = Some(convert::ticket(&message.office, &ticket));
     Ok(v1::CheckInResponse { meta, ticket, ahead })
 }
@@ -534,11 +534,11 @@ async fn list_slots(
     mut message: v1::ListSlotsRequest,
 ) -> Result<v1::ListSlotsResponse, Failure> {
     required("office", &message.office)?;
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let day = date("day", &message.day)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let meta = backend.read_meta();
-    let queue = backend.queue_of(&context, &message.office, Share::Slots).await?;
+    let queue = backend.queue_of(&context, &message.office, Subset::Slots).await?;
     let queue = queue.map_or_else(|| Queue::empty(&message.office), |read| read.value);
     let slots = backend.free_slots(&queue, &message.service, day);
     Ok(v1::ListSlotsResponse { meta, slots: slots.into_iter().filter_map(wire::timestamp).collect() })
@@ -550,12 +550,12 @@ async fn get_queue_statistics(
     mut message: v1::GetQueueStatisticsRequest,
 ) -> Result<v1::GetQueueStatisticsResponse, Failure> {
     required("office", &message.office)?;
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     let (from, to) = (date("from", &message.from)?, date("to", &message.to)?);
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     backend.check_office(&context, &message.office)?;
     let meta = backend.read_meta();
-    let queue = backend.queue_of(&context, &message.office, Share::Statistics(from, to)).await?;
+    let queue = backend.queue_of(&context, &message.office, Subset::Statistics(from, to)).await?;
     let queue = queue.map_or_else(|| Queue::empty(&message.office), |read| read.value);
     let statistics = queue.statistics(from, to).map_err(Failure::Refused)?;
     Ok(convert::statistics(meta, &statistics))
@@ -567,8 +567,8 @@ async fn watch_board(
     mut message: v1::WatchBoardRequest,
 ) -> Result<board::BoardStream, Failure> {
     required("office", &message.office)?;
-    message.office = backend.office_typed(&message.office);
-    backend.read_point(&context, message.read.as_ref()).await?;
+    message.office = backend.resolve_office(&message.office);
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     board::start(&backend, &context, &message)
 }
 
@@ -578,14 +578,14 @@ async fn tell_outside_event(
     request: WriteRequest,
     message: v1::TellOutsideEventRequest,
 ) -> Result<v1::TellOutsideEventResponse, Failure> {
-    let office = backend.office_typed(&message.office);
+    let office = backend.resolve_office(&message.office);
     let command = Command::Outside(external::event_from(message.event)?);
     match backend.queue_command(&context, request, &office, command).await? {
         (Reply::Outside(ticket), meta) => {
             let ticket = ticket.map(|ticket| convert::ticket(&office, &ticket));
             Ok(v1::TellOutsideEventResponse { meta, ticket })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -595,9 +595,9 @@ async fn watch_queue(
     mut message: v1::WatchQueueRequest,
 ) -> Result<stream::QueueStream, Failure> {
     required("office", &message.office)?;
-    message.office = backend.office_typed(&message.office);
+    message.office = backend.resolve_office(&message.office);
     // An export contains everything that was acknowledged before it began.
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     backend.check_office(&context, &message.office)?;
     stream::start(&backend, &context, &message)
 }

@@ -8,7 +8,7 @@ use crate::{
 use jiff::civil::Date;
 use okno_domain::{
     directory::{
-        BookingSettings, CLOSED_DAYS_MAX, Command, DayHours, OutsideSystem, PriorityCategory, QueueSettings,
+        BookingSettings, CLOSED_DAYS_MAX, Command, DayHours, ExternalSystem, PriorityCategory, QueueSettings,
         ServiceGroup, ServiceSlots, SpecialDay, Timetable,
     },
     time::plus_days,
@@ -17,7 +17,7 @@ use okno_domain::{
 use okno_proto::v1;
 
 /// The number of days ahead for which opening hours are returned. No holiday lasts longer.
-const DAYS_SHOWN: i32 = 31;
+const DAYS_AHEAD: i32 = 31;
 
 /// Converts a number to its field's type. The directory checks the actual bounds.
 fn number<T: TryFrom<u32>>(path: &str, value: u32) -> Converted<T> {
@@ -51,7 +51,7 @@ fn open_day(day: Date, opens_minute: u16, closes_minute: u16) -> v1::OpenDay {
 
 /// Returns the upcoming days, starting with `today`, on which the office issues tickets.
 pub fn open_days(timetable: &Timetable<'_>, today: Date) -> Vec<v1::OpenDay> {
-    let days = (0..DAYS_SHOWN).map(|days| plus_days(today, days));
+    let days = (0..DAYS_AHEAD).map(|days| plus_days(today, days));
     days.filter_map(|day| timetable.receiving(day).map(|(opens, closes)| open_day(day, opens, closes)))
         .collect()
 }
@@ -136,7 +136,7 @@ fn from(settings: Option<v1::QueueSettings>) -> Converted<QueueSettings> {
         outside: settings
             .outside
             .into_iter()
-            .map(|outside| OutsideSystem { system: outside.system, connectors: outside.connectors })
+            .map(|outside| ExternalSystem { system: outside.system, connectors: outside.connectors })
             .collect(),
     })
 }
@@ -162,7 +162,7 @@ fn booking_from(booking: v1::BookingSettings) -> Converted<BookingSettings> {
 }
 
 /// Converts the settings in force, including defaults, to protobuf.
-pub fn shown(office: &str, settings: &QueueSettings, special: &[SpecialDay]) -> v1::QueueSettings {
+pub fn to_proto(office: &str, settings: &QueueSettings, special: &[SpecialDay]) -> v1::QueueSettings {
     v1::QueueSettings {
         office: office.to_owned(),
         groups: settings
@@ -260,10 +260,10 @@ mod tests {
         settings.booking.services.push(ServiceSlots { service: "paper".into(), step_minutes: 20 });
         settings.booking.enabled = false;
         settings.auto_call = true;
-        settings.outside.push(OutsideSystem { system: "hall2".into(), connectors: vec!["smev".into()] });
-        assert_eq!(from(Some(shown("tikhaya", &settings, &[]))), Ok(settings.clone()));
+        settings.outside.push(ExternalSystem { system: "hall2".into(), connectors: vec!["smev".into()] });
+        assert_eq!(from(Some(to_proto("tikhaya", &settings, &[]))), Ok(settings.clone()));
 
-        let put = |special| command(Some(shown("tikhaya", &settings, special)));
+        let put = |special| command(Some(to_proto("tikhaya", &settings, special)));
         assert_eq!(put(&[]), Ok(Command::PutQueueSettings(Box::new(settings.clone()))));
         let day = jiff::civil::date(2026, 11, 4);
         let days = vec![SpecialDay { day, opens_minute: 600, closes_minute: 900 }];

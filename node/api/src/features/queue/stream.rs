@@ -15,15 +15,15 @@ use crate::{
     backend::Backend,
     failure::Failure,
     features::directory::lookup::office_unknown,
-    journal_stream::{self, News, Reader},
+    journal_stream::{self, Subscriber, Wakeup},
     middleware::CallContext,
-    platform::line_needed,
+    platform::link_needed,
     wire,
 };
 use futures::Stream;
 use okno_domain::{
     entity::{EntityRef, Kind},
-    queue::{BookingRef, BookingState, Event, Hindrance, OutsideEvent, Share},
+    queue::{BookingRef, BookingState, Event, ExternalEvent, Hindrance, Subset},
     registry::AnyEvent,
 };
 use okno_infra::identity;
@@ -51,36 +51,36 @@ pub fn start(
     let after = match message.resume_token.as_str() {
         "" if message.follow => backend.query.applied().0,
         "" => 0,
-        token => backend.tokens.open_resume(token).map_err(|_| Failure::page_token_stale())?,
+        token => backend.tokens.decode_resume(token).map_err(|_| Failure::page_token_stale())?,
     };
     if let Some(office) = backend.platform.office() {
-        backend.platform.holds(&message.office)?;
+        backend.platform.expect_replicated(&message.office)?;
         // An office server's journal starts at the point where it went offline.
         match message.resume_token.as_str() {
             "" if message.follow => {}
-            "" => return Err(line_needed()),
+            "" => return Err(link_needed()),
             _ if office.knows_since(after) => {}
             _ => return Err(Failure::page_token_stale()),
         }
     }
-    let teller = |reader| {
-        let teller = Teller {
+    let streamer = |reader| {
+        let streamer = QueueStreamer {
             backend: backend.clone(),
             queue: EntityRef { kind: Kind::Queue, id: message.office.clone() },
             follow: message.follow,
             after,
             through: backend.query.applied().0,
             hindered: BTreeMap::new(),
-            looked: None,
+            checked_versions: None,
             context: context.clone(),
             reader,
         };
-        teller.run()
+        streamer.run()
     };
-    Ok(journal_stream::stream(permit, context.language, teller))
+    Ok(journal_stream::stream(permit, context.language, streamer))
 }
 
-struct Teller {
+struct QueueStreamer {
     backend: Arc<Backend>,
     queue: EntityRef,
     follow: bool,
@@ -92,12 +92,12 @@ struct Teller {
     hindered: BTreeMap<BookingRef, Hindrance>,
     /// The directory and catalogue versions from which `hindered` was computed. It is `None` at the start,
     /// and after the office's day is closed.
-    looked: Option<(u64, u64)>,
+    checked_versions: Option<(u64, u64)>,
     context: CallContext,
-    reader: Reader<v1::WatchQueueResponse>,
+    reader: Subscriber<v1::WatchQueueResponse>,
 }
 
-impl Teller {
+impl QueueStreamer {
     /// Sends events until the reader disconnects or the export completes (`None`), or the stream fails.
     async fn run(mut self) -> Option<Failure> {
         let mut slices = self.backend.query.subscribe();
@@ -110,8 +110,9 @@ impl Teller {
         loop {
             loop {
                 let through = self.backend.query.applied().0;
-                let found =
-                    self.backend.long_read(|| self.backend.query.history(&self.queue, self.after, ROWS_MAX));
+                let found = self
+                    .backend
+                    .blocking_read(|| self.backend.query.history(&self.queue, self.after, ROWS_MAX));
                 let found = match found {
                     Ok(found) => found,
                     Err(failure) => return Some(failure),
@@ -121,7 +122,7 @@ impl Teller {
                     if !self.follow && commit.index > self.through {
                         return None;
                     }
-                    if let Err(end) = self.tell(commit).await {
+                    if let Err(end) = self.send_commit(commit).await {
                         return end;
                     }
                 }
@@ -133,12 +134,12 @@ impl Teller {
             if !self.follow {
                 return None;
             }
-            if let Err(end) = self.tell_hindered().await {
+            if let Err(end) = self.send_hindered().await {
                 return end;
             }
-            match self.reader.news(&self.backend, &mut slices).await {
-                Ok(News::Applied) => {}
-                Ok(News::Quiet) => {
+            match self.reader.wait(&self.backend, &mut slices).await {
+                Ok(Wakeup::Applied) => {}
+                Ok(Wakeup::Idle) => {
                     if let Err(end) = self.send(self.after, v1::WatchQueueResponse::default()).await {
                         return end;
                     }
@@ -148,9 +149,9 @@ impl Teller {
         }
     }
 
-    async fn tell(&mut self, commit: HistoryEntry) -> Result<(), Option<Failure>> {
+    async fn send_commit(&mut self, commit: HistoryEntry) -> Result<(), Option<Failure>> {
         if commit.events.iter().any(|event| matches!(event, AnyEvent::Queue(Event::DayClosed(_)))) {
-            self.looked = None;
+            self.checked_versions = None;
         }
         if self.context.caller().kind != identity::Kind::Portal {
             for (through, response) in responses(&self.queue.id, &commit) {
@@ -162,21 +163,21 @@ impl Teller {
     }
 
     /// Sends the bookings whose hindrance has appeared, changed or disappeared.
-    async fn tell_hindered(&mut self) -> Result<(), Option<Failure>> {
+    async fn send_hindered(&mut self) -> Result<(), Option<Failure>> {
         let (backend, office) = (self.backend.clone(), self.queue.id.clone());
         let directory = backend.query.world().directory.clone();
         let versions = (directory.version(), backend.query.world().catalogue.version());
-        if self.looked.replace(versions) == Some(versions) {
+        if self.checked_versions.replace(versions) == Some(versions) {
             return Ok(());
         }
         let queue =
-            backend.long_read(|| backend.query.queue(&office, Share::Bookings(None))).map_err(Some)?;
+            backend.blocking_read(|| backend.query.queue(&office, Subset::Bookings(None))).map_err(Some)?;
         let Some(queue) = queue else { return Ok(()) };
         let expected = queue.value.bookings().filter(|booking| booking.state == BookingState::Booked);
         let mut changed = Vec::new();
-        let now: BTreeMap<BookingRef, Hindrance> = backend.seeing(&office, &directory, |seen| {
+        let now: BTreeMap<BookingRef, Hindrance> = backend.with_queue_context(&office, &directory, |seen| {
             let seen_by_reader = expected.filter(|booking| may_see(&self.context, booking));
-            let looked_at = seen_by_reader.filter_map(|booking| {
+            let hindrances = seen_by_reader.filter_map(|booking| {
                 let hindrance = queue.value.hindrance(booking, seen);
                 if hindrance != self.hindered.get(&booking.booking).copied() {
                     let mut told = convert::booking(&office, booking, hindrance);
@@ -187,7 +188,7 @@ impl Teller {
                 }
                 Some((booking.booking.clone(), hindrance?))
             });
-            looked_at.collect()
+            hindrances.collect()
         });
         self.hindered = now;
         for booking in changed {
@@ -213,7 +214,7 @@ impl Teller {
 fn responses(office: &str, commit: &HistoryEntry) -> Vec<(u64, v1::WatchQueueResponse)> {
     let told = commit.events.iter().enumerate().filter_map(|(number, event)| {
         let AnyEvent::Queue(event) = event else { return None };
-        let told = OutsideEvent::of(office, event, commit.time_ms)?;
+        let told = ExternalEvent::of(office, event, commit.time_ms)?;
         let (ticket, window) = match event {
             Event::Moved(moved) => (Some(convert::ticket(office, &moved.ticket)), moved.window.clone()),
             _ => (None, String::new()),
@@ -243,7 +244,10 @@ mod tests {
     use super::*;
     use okno_domain::{
         entity::{Origin, Principal},
-        queue::{Desk as Window, DeskState, Move, Moved, Purpose, Ticket, TicketRef, TicketState, TicketV1},
+        queue::{
+            Move, Moved, Purpose, Ticket, TicketRef, TicketState, TicketV1, WindowRecord as Window,
+            WindowState,
+        },
     };
     use okno_storage::commit::CommitId;
 
@@ -269,7 +273,7 @@ mod tests {
         let window = AnyEvent::Queue(Event::WindowChanged(Arc::new(Window {
             window: "1".into(),
             day: jiff::civil::date(2026, 3, 2),
-            state: DeskState::Open,
+            state: WindowState::Open,
             changed_ms: 0,
             officer: String::new(),
             unattended: None,

@@ -2,9 +2,9 @@
 //! only as aggregates (R-I11).
 
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::{Failure, Language},
-    features::applicants::{ReceiptTries, proved},
+    features::applicants::{ReceiptLimiters, verify_receipt},
     middleware::CallContext,
     node_backend::NodeBackend,
     rpc::Routes,
@@ -16,7 +16,7 @@ use okno_domain::{
     directory::{Directory, Office, Role},
     entity::{Entity, EntityRef, Kind},
     number::CaseNumber,
-    rating::{About, CRITERIA, Command, Listed, Mark, Rules, Standing, rules::QUESTIONS_MAX},
+    rating::{CRITERIA, Command, ForwardStatus, Mark, RatedCase, RatingRow, Rules, rules::QUESTIONS_MAX},
     refusal::{
         ACCESS_DENIED, MARK_CASE_UNKNOWN, MARK_OFFICE_FOREIGN, OFFICE_FOREIGN, OFFICE_UNKNOWN, Reason, refuse,
     },
@@ -31,9 +31,9 @@ use std::{collections::BTreeMap, sync::Arc};
 const DAYS_MAX: i32 = 366;
 /// A group with fewer ratings than this shows only their count, because the head of the office could identify
 /// the visitors.
-const SHOWN_FROM: u64 = 3;
+const GROUP_SIZE_MIN: u64 = 3;
 /// The maximum size in bytes of a submitted phone number, question or answer.
-const TYPED_MAX: usize = 200;
+const INPUT_BYTES_MAX: usize = 200;
 /// The maximum number of warnings about one rules file.
 const WARNINGS_MAX: usize = 50;
 
@@ -41,8 +41,8 @@ fn refused(reason: Reason) -> Failure {
     Failure::Refused(refuse(reason))
 }
 
-fn short(field: &str, text: &str) -> Result<(), Failure> {
-    if text.len() > TYPED_MAX {
+fn check_length(field: &str, text: &str) -> Result<(), Failure> {
+    if text.len() > INPUT_BYTES_MAX {
         return Err(Failure::field(field, "слишком длинно", "expected at most 200 bytes"));
     }
     Ok(())
@@ -51,21 +51,21 @@ fn short(field: &str, text: &str) -> Result<(), Failure> {
 impl Backend {
     fn case_to_rate(&self, number: &str) -> Result<(Case, CaseNumber), Failure> {
         let number = number.parse().map_err(|_| refused(MARK_CASE_UNKNOWN))?;
-        Ok((self.numbered_case(number)?.ok_or_else(|| refused(MARK_CASE_UNKNOWN))?, number))
+        Ok((self.case_by_number(number)?.ok_or_else(|| refused(MARK_CASE_UNKNOWN))?, number))
     }
 
     /// Returns the case that a receipt entitles the caller to rate. At a kiosk of the case's own office the
     /// number is enough, because a scanner reads nothing else. Other callers must also give the receipt's
     /// code.
-    fn rated_by(
+    fn case_of_receipt(
         &self,
         context: &CallContext,
-        tries: &ReceiptTries,
+        tries: &ReceiptLimiters,
         receipt: Option<&v1::Receipt>,
     ) -> Result<(Case, CaseNumber), Failure> {
         let caller = context.caller();
         if caller.kind != identity::Kind::Kiosk {
-            return proved(self, context, tries, receipt);
+            return verify_receipt(self, context, tries, receipt);
         }
         let (case, number) = self.case_to_rate(receipt.map_or("", |receipt| &receipt.number))?;
         let world = self.query.world();
@@ -77,17 +77,17 @@ impl Backend {
         Ok((case, number))
     }
 
-    fn mark_warnings(&self, rules: &Rules) -> Result<Vec<String>, Failure> {
+    fn rating_warnings(&self, rules: &Rules) -> Result<Vec<String>, Failure> {
         let world = self.query.world();
         let mut warnings = Vec::new();
         if !rules.channel.is_empty() {
             if self.channel_head(&rules.channel)?.is_none() {
                 warnings.push(format!("channel {} is not installed: marks wait until it is", rules.channel));
             }
-            let lacking =
+            let unlisted =
                 world.directory.offices().filter(|office| !rules.offices.contains_key(&office.code));
             warnings.extend(
-                lacking.map(|office| format!("office {} is not listed: its marks wait", office.code)),
+                unlisted.map(|office| format!("office {} is not listed: its marks wait", office.code)),
             );
         }
         let offices = rules.offices.keys().filter(|code| world.directory.office(code).is_none());
@@ -99,8 +99,8 @@ impl Backend {
     }
 }
 
-fn about(case: &Case) -> Result<Box<About>, Failure> {
-    About::of(case).map(Box::new).ok_or_else(|| refused(MARK_CASE_UNKNOWN))
+fn about(case: &Case) -> Result<Box<RatedCase>, Failure> {
+    RatedCase::of(case).map(Box::new).ok_or_else(|| refused(MARK_CASE_UNKNOWN))
 }
 
 fn target(case: &Case) -> EntityRef {
@@ -112,7 +112,7 @@ fn target(case: &Case) -> EntityRef {
 fn offices_of<'a>(
     context: &CallContext,
     directory: &'a Directory,
-    asked: &str,
+    requested: &str,
 ) -> Result<Vec<&'a Office>, Failure> {
     let caller = context.caller();
     let own = match directory.person(&caller.id) {
@@ -121,14 +121,14 @@ fn offices_of<'a>(
         Some(person) if person.role == Role::Head => Some(&person.offices),
         _ => return Err(refused(ACCESS_DENIED)),
     };
-    let seen = |office: &&Office| own.is_none_or(|own| own.contains(&office.code));
-    if asked.trim().is_empty() {
-        return Ok(directory.offices().filter(seen).collect());
+    let visible = |office: &&Office| own.is_none_or(|own| own.contains(&office.code));
+    if requested.trim().is_empty() {
+        return Ok(directory.offices().filter(visible).collect());
     }
     let known = directory.offices().map(|office| office.code.as_str());
-    let unknown = || Failure::Refused(with_known(refuse(OFFICE_UNKNOWN), "office", asked, known));
-    let office = directory.office_typed(asked).ok_or_else(unknown)?;
-    if seen(&office) { Ok(vec![office]) } else { Err(refused(OFFICE_FOREIGN)) }
+    let unknown = || Failure::Refused(with_known(refuse(OFFICE_UNKNOWN), "office", requested, known));
+    let office = directory.office_typed(requested).ok_or_else(unknown)?;
+    if visible(&office) { Ok(vec![office]) } else { Err(refused(OFFICE_FOREIGN)) }
 }
 
 #[derive(Default)]
@@ -139,21 +139,22 @@ struct Tally {
 }
 
 impl Tally {
-    fn add(&mut self, listed: &Listed<'_>) {
+    fn add(&mut self, listed: &RatingRow<'_>) {
         self.cases += 1;
-        for (counts, mark) in self.counts.iter_mut().zip(listed.marks) {
-            if let Some(count) = usize::from(mark).checked_sub(1).and_then(|at| counts.get_mut(at)) {
+        for (counts, rating) in self.counts.iter_mut().zip(listed.marks) {
+            if let Some(count) = usize::from(rating).checked_sub(1).and_then(|at| counts.get_mut(at)) {
                 *count += 1;
             }
         }
     }
 
-    fn shown(&self, code: &str, name: &str) -> v1::MarkTally {
+    fn to_proto(&self, code: &str, name: &str) -> v1::MarkTally {
         let one = |(criterion, counts): (&str, [u64; 5])| v1::CriterionTally {
             criterion: criterion.to_owned(),
             counts: counts.to_vec(),
         };
-        let criteria = CRITERIA.into_iter().zip(self.counts).filter(|_| self.cases >= SHOWN_FROM).map(one);
+        let criteria =
+            CRITERIA.into_iter().zip(self.counts).filter(|_| self.cases >= GROUP_SIZE_MIN).map(one);
         v1::MarkTally {
             code: code.into(),
             name: name.into(),
@@ -164,39 +165,40 @@ impl Tally {
 }
 
 /// Registers the handlers of `okno.v1.MarkService`.
-pub fn routes(routes: &mut Routes, tries: ReceiptTries) {
+pub fn routes(routes: &mut Routes, tries: ReceiptLimiters) {
     routes.online().write(bring_mark).unary(get_mark_summary).write(load_mark_rules).unary(get_mark_rules);
     routes.online().with(tries).unary(check_mark).write(give_mark);
 }
 
 async fn check_mark(
-    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    (backend, tries): (Arc<NodeBackend>, ReceiptLimiters),
     context: CallContext,
     message: v1::CheckMarkRequest,
 ) -> Result<v1::CheckMarkResponse, Failure> {
-    backend.needs_level(&context, okno_domain::level::STATE).await?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.require_level(&context, okno_domain::level::STATE).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
-    let (case, number) = backend.rated_by(&context, &tries, message.receipt.as_ref())?;
-    let mark = backend.long_read(|| backend.query.snapshot()?.entity::<Mark>(case.id()))?;
-    let mark = mark.map_or_else(|| Mark::empty(case.id()), |read| read.value);
-    let (about, rules) = (about(&case)?, world.catalogue.mark_rules());
-    mark.check(&about, rules).map_err(Failure::Refused)?;
-    let survey = rules.is_some_and(|rules| rules.passes(&about.service));
+    let (case, number) = backend.case_of_receipt(&context, &tries, message.receipt.as_ref())?;
+    let rating = backend.blocking_read(|| backend.query.snapshot()?.entity::<Mark>(case.id()))?;
+    let rating = rating.map_or_else(|| Mark::empty(case.id()), |read| read.value);
+    let (about, rules) = (about(&case)?, world.catalogue.rating_rules());
+    rating.check(&about, rules).map_err(Failure::Refused)?;
+    let survey = rules.is_some_and(|rules| rules.forwards(&about.service));
     Ok(v1::CheckMarkResponse { meta, number: number.to_string(), survey })
 }
 
 async fn give_mark(
-    (backend, tries): (Arc<NodeBackend>, ReceiptTries),
+    (backend, tries): (Arc<NodeBackend>, ReceiptLimiters),
     context: CallContext,
     request: WriteRequest,
     message: v1::GiveMarkRequest,
 ) -> Result<v1::GiveMarkResponse, Failure> {
-    short("phone", &message.phone)?;
-    backend.read_point(&context, None).await?;
-    let (case, _) = backend.rated_by(&context, &tries, message.receipt.as_ref())?;
+    check_length("phone", &message.phone)?;
+    backend.read_barrier(&context, None).await?;
+    let (case, _) = backend.case_of_receipt(&context, &tries, message.receipt.as_ref())?;
     let v1::QualityMarks { time, queue, staff, comfort, information } = message.marks.unwrap_or_default();
-    let marks = [time, queue, staff, comfort, information].map(|mark| u8::try_from(mark).unwrap_or(u8::MAX));
+    let marks =
+        [time, queue, staff, comfort, information].map(|rating| u8::try_from(rating).unwrap_or(u8::MAX));
     let command = Command::Give { about: about(&case)?, marks, phone: message.phone };
     let (_, meta) = backend.command_to::<Mark>(&context, request, target(&case), command).await?;
     Ok(v1::GiveMarkResponse { meta })
@@ -208,14 +210,14 @@ async fn bring_mark(
     request: WriteRequest,
     message: v1::BringMarkRequest,
 ) -> Result<v1::BringMarkResponse, Failure> {
-    short("phone", &message.phone)?;
+    check_length("phone", &message.phone)?;
     if message.answers.len() > QUESTIONS_MAX {
         return Err(Failure::field("answers", "не больше 16 ответов", "expected at most 16"));
     }
     for (question, answer) in &message.answers {
-        short("answers", question).and(short("answers", answer))?;
+        check_length("answers", question).and(check_length("answers", answer))?;
     }
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     let (case, _) = backend.case_to_rate(&message.number)?;
     let command = Command::Bring { about: about(&case)?, answers: message.answers, phone: message.phone };
     let (_, meta) = backend.command_to::<Mark>(&context, request, target(&case), command).await?;
@@ -232,35 +234,35 @@ async fn get_mark_summary(
         let russian = "конец периода не раньше начала, и не больше 366 дней";
         return Err(Failure::field("to", russian, "expected 1 to 366 days"));
     }
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let world = backend.query.world();
     let offices = offices_of(&context, &world.directory, &message.office)
         .inspect_err(|failure| backend.record_denial(&context, failure.reason()))?;
     let mut answer = v1::GetMarkSummaryResponse { meta: backend.read_meta(), ..Default::default() };
     let (mut total, mut services) = (Tally::default(), BTreeMap::<String, Tally>::new());
-    backend.long_read(|| {
+    backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
         for office in offices {
             let mut own = Tally::default();
-            snapshot.each_mark(&office.code, days, |listed| {
+            snapshot.each_rating(&office.code, days, |listed| {
                 for tally in [&mut total, &mut own, services.entry(listed.service.into()).or_default()] {
                     tally.add(&listed);
                 }
-                match listed.standing {
-                    Standing::KeptOnly => answer.kept_only += 1,
-                    Standing::Waiting => answer.waiting += 1,
-                    Standing::Passed => answer.passed += 1,
-                    Standing::Failed => answer.failed += 1,
+                match listed.status {
+                    ForwardStatus::LocalOnly => answer.kept_only += 1,
+                    ForwardStatus::Waiting => answer.waiting += 1,
+                    ForwardStatus::Passed => answer.passed += 1,
+                    ForwardStatus::Failed => answer.failed += 1,
                 }
             })?;
-            answer.offices.push(own.shown(&office.code, &office.name));
+            answer.offices.push(own.to_proto(&office.code, &office.name));
         }
         Ok(())
     })?;
     let english = context.language == Language::English;
     let name = |code: &str| world.catalogue.service(code).map_or("", |service| service.name.of(english));
-    answer.services = services.iter().map(|(code, tally)| tally.shown(code, name(code))).collect();
-    answer.total = Some(total.shown("", ""));
+    answer.services = services.iter().map(|(code, tally)| tally.to_proto(code, name(code))).collect();
+    answer.total = Some(total.to_proto("", ""));
     Ok(answer)
 }
 
@@ -270,10 +272,10 @@ async fn load_mark_rules(
     request: WriteRequest,
     message: v1::LoadMarkRulesRequest,
 ) -> Result<v1::LoadMarkRulesResponse, Failure> {
-    backend.read_point(&context, None).await?;
-    backend.keeps_forms(&context)?;
+    backend.read_barrier(&context, None).await?;
+    backend.expect_administrator(&context)?;
     let rules = Rules::read(&message.text).map_err(Failure::Refused)?;
-    let warnings = backend.mark_warnings(&rules)?;
+    let warnings = backend.rating_warnings(&rules)?;
     if message.dry_run {
         return Ok(v1::LoadMarkRulesResponse { meta: None, changed: false, warnings });
     }
@@ -283,7 +285,7 @@ async fn load_mark_rules(
         (catalogue::Reply::Loaded { changed, .. }, meta) => {
             Ok(v1::LoadMarkRulesResponse { meta, changed: changed > 0, warnings })
         }
-        _ => Err(wrong_reply()),
+        _ => Err(unexpected_reply()),
     }
 }
 
@@ -292,8 +294,8 @@ async fn get_mark_rules(
     context: CallContext,
     message: v1::GetMarkRulesRequest,
 ) -> Result<v1::GetMarkRulesResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
-    let text = world.catalogue.mark_rules().map(|rules| rules.source.clone()).unwrap_or_default();
+    let text = world.catalogue.rating_rules().map(|rules| rules.source.clone()).unwrap_or_default();
     Ok(v1::GetMarkRulesResponse { meta, text })
 }

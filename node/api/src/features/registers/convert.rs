@@ -85,11 +85,11 @@ pub fn values<'a>(values: impl IntoIterator<Item = &'a Value>) -> BTreeMap<Strin
 }
 
 /// Converts an entry with only its public fields and the given values.
-pub fn public_entry<'a>(entry: &Entry, shown: impl IntoIterator<Item = &'a Value>) -> v1::RegisterEntry {
+pub fn public_entry<'a>(entry: &Entry, visible: impl IntoIterator<Item = &'a Value>) -> v1::RegisterEntry {
     let head = entry.head();
     v1::RegisterEntry {
         number: head.number,
-        values: values(shown),
+        values: values(visible),
         made_at: timestamp(head.made_ms),
         changed_at: timestamp(head.changed_ms),
         struck: head.struck.is_some(),

@@ -37,7 +37,7 @@ const PAGE: (u32, u32) = (50, 200);
 /// success without the number.
 const NUMBER_WAIT_MAX: Duration = Duration::from_secs(5);
 /// The part of a call's deadline that is reserved for responding.
-const ANSWER_TIME: Duration = Duration::from_millis(500);
+const RESPONSE_MARGIN: Duration = Duration::from_millis(500);
 const NUMBER_POLL: Duration = Duration::from_millis(10);
 
 /// Limits concurrent reads of public registers on a node. Anyone can request them, and they must not delay
@@ -65,16 +65,16 @@ impl Reader {
 
     fn values<'a>(&self, definition: &Definition, entry: &'a Entry) -> Vec<&'a Value> {
         let head = entry.head();
-        let shown = |value: &&Value| match self {
+        let visible = |value: &&Value| match self {
             Self::Public => head.struck.is_none() && definition.publishes(value),
             Self::Staff(_) => true,
         };
-        head.content.values.iter().filter(shown).collect()
+        head.content.values.iter().filter(visible).collect()
     }
 }
 
 /// One page of a register.
-struct Listed {
+struct RegisterPage {
     meta: Option<v1::ReadMeta>,
     register: Option<v1::Register>,
     entries: Vec<v1::RegisterEntry>,
@@ -84,14 +84,14 @@ struct Listed {
 impl Backend {
     /// Waits briefly for a new entity to receive its number by message, and advances the resume token in
     /// `meta` past that commit. Returns `None` on timeout. The entity's creation is committed regardless.
-    pub(crate) async fn numbered<E: Registered>(
+    pub(crate) async fn wait_for_number<E: Registered>(
         &self,
         context: &CallContext,
         id: &str,
         meta: &mut Option<v1::WriteMeta>,
         has_number: fn(&E) -> bool,
     ) -> Option<E> {
-        let until = (Instant::now() + NUMBER_WAIT_MAX + ANSWER_TIME).min(context.deadline);
+        let until = (Instant::now() + NUMBER_WAIT_MAX + RESPONSE_MARGIN).min(context.deadline);
         loop {
             let read = self.query.snapshot().and_then(|snapshot| snapshot.entity::<E>(id)).ok()?;
             if let Some(read) = read.filter(|read| has_number(&read.value)) {
@@ -100,7 +100,7 @@ impl Backend {
                 }
                 return Some(read.value);
             }
-            if Instant::now() + ANSWER_TIME >= until {
+            if Instant::now() + RESPONSE_MARGIN >= until {
                 return None;
             }
             tokio::time::sleep(NUMBER_POLL).await;
@@ -114,21 +114,21 @@ impl Backend {
         let world = self.query.world();
         let known = || world.catalogue.registers().filter(|register| register.public || !public_only);
         let codes = || known().map(|register| register.code.as_str());
-        let meant = typed::meant(code, codes());
+        let meant = typed::resolve(code, codes());
         let found = known().find(|register| Some(register.code.as_str()) == meant).cloned();
         found.ok_or_else(|| Failure::Refused(with_known(refuse(REGISTER_UNKNOWN), "register", code, codes())))
     }
 
     /// Finds the entity of a register entry by its register and number.
-    async fn entry_named(
+    async fn resolve_entry(
         &self,
         context: &CallContext,
         register: &str,
         number: u64,
     ) -> Result<EntityRef, Failure> {
-        self.read_point(context, None).await?;
+        self.read_barrier(context, None).await?;
         let code = self.register(register, false)?.code;
-        let found = self.long_read(|| self.query.snapshot()?.register_entry(&code, number))?;
+        let found = self.blocking_read(|| self.query.snapshot()?.register_entry(&code, number))?;
         found.map(|(id, _)| EntityRef { kind: Kind::Entry, id }).ok_or_else(|| entry_unknown(number))
     }
 
@@ -138,7 +138,7 @@ impl Backend {
         reader: &Reader,
         (register, search): (&str, &str),
         (page_size, page_token): (u32, &str),
-    ) -> Result<Listed, Failure> {
+    ) -> Result<RegisterPage, Failure> {
         let definition = self.register(register, matches!(reader, Reader::Public))?;
         let code = &definition.code;
         if matches!(reader, Reader::Staff(_)) {
@@ -147,7 +147,7 @@ impl Backend {
             // The search text is not recorded, because it may be a name.
             self.record_read(context, &format!("list register={code}"))?;
         }
-        let asked = Asked::parse(search);
+        let terms = Asked::parse(search);
         let filter = format!("{code} {search}");
         let page = self.page(context, page_size, PAGE, filter.as_bytes(), page_token)?;
         let after = page.after.as_deref().map(cursor_from).transpose()?;
@@ -155,10 +155,10 @@ impl Backend {
             search.trim().strip_prefix(['№', '#']).and_then(|number| number.trim().parse::<u64>().ok());
         let wanted = |entry: &Entry| {
             let values = reader.values(&definition, entry);
-            reader.sees(entry) && asked.finds(values.into_iter().map(|value| value.text.as_str()))
+            reader.sees(entry) && terms.finds(values.into_iter().map(|value| value.text.as_str()))
         };
         let meta = self.read_meta();
-        let (register, found) = self.long_read(|| {
+        let (register, found) = self.blocking_read(|| {
             let snapshot = self.query.snapshot()?;
             let found = match number {
                 Some(number) => {
@@ -166,21 +166,21 @@ impl Backend {
                     Some((one.into_iter().collect(), None))
                 }
                 None => snapshot
-                    .register_entries(code, &asked, after.as_ref(), page.size, wanted)?
+                    .register_entries(code, &terms, after.as_ref(), page.size, wanted)?
                     .map(|found| (found.items, found.next)),
             };
-            Ok((counted(&snapshot, &definition)?, found))
+            Ok((register_with_count(&snapshot, &definition)?, found))
         })?;
         let (entries, next): (Vec<(String, Entry)>, _) = found.ok_or_else(Failure::page_token_stale)?;
-        let told = |(_, entry): &(String, Entry)| match reader {
+        let to_proto = |(_, entry): &(String, Entry)| match reader {
             Reader::Public => convert::public_entry(entry, reader.values(&definition, entry)),
             Reader::Staff(_) => convert::entry(entry),
         };
         let next = next.map(|next| self.next_page(context, filter.as_bytes(), &cursor_bytes(&next)));
-        Ok(Listed {
+        Ok(RegisterPage {
             meta,
             register: Some(register),
-            entries: entries.iter().map(told).collect(),
+            entries: entries.iter().map(to_proto).collect(),
             next_page_token: next.unwrap_or_default(),
         })
     }
@@ -190,7 +190,7 @@ fn entry_unknown(number: u64) -> Failure {
     Failure::Refused(refuse(REGISTER_ENTRY_UNKNOWN).with("number", number.to_string()))
 }
 
-fn counted(snapshot: &Snapshot, definition: &Definition) -> Result<v1::Register, StorageError> {
+fn register_with_count(snapshot: &Snapshot, definition: &Definition) -> Result<v1::Register, StorageError> {
     let book = snapshot.entity::<Register>(&definition.code)?;
     Ok(convert::register(definition, book.map_or(0, |book| book.value.root().last)))
 }
@@ -246,13 +246,13 @@ async fn list_registers(
     message: v1::ListRegistersRequest,
 ) -> Result<v1::ListRegistersResponse, Failure> {
     use okno_infra::identity::Kind::{Admin, Auditor, Connector, Operator};
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let staff = matches!(context.caller().kind, Operator | Connector | Auditor | Admin);
     let (meta, world) = (backend.read_meta(), backend.query.world());
-    let registers = backend.long_read(|| {
+    let registers = backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
-        let shown = world.catalogue.registers().filter(|register| staff || register.public);
-        shown.map(|register| counted(&snapshot, register)).collect()
+        let visible = world.catalogue.registers().filter(|register| staff || register.public);
+        visible.map(|register| register_with_count(&snapshot, register)).collect()
     })?;
     Ok(v1::ListRegistersResponse { meta, registers })
 }
@@ -263,18 +263,19 @@ async fn add_register_entry(
     request: WriteRequest,
     message: v1::AddRegisterEntryRequest,
 ) -> Result<v1::AddRegisterEntryResponse, Failure> {
-    backend.needs_level(&context, level::PAPERS).await?;
+    backend.require_level(&context, level::DOCUMENTS).await?;
     if backend.register(&message.register, false).is_err() {
         // Catch up before refusing, because this node may lag.
-        backend.read_point(&context, None).await?;
+        backend.read_barrier(&context, None).await?;
     }
     let code = backend.register(&message.register, false)?.code;
     // The id is derived from the request, like a case's id, so a retry creates the same entry.
     let id = entry_id(&code, &ids::case_id(&request.principal, request.request_id));
     let target = EntityRef { kind: Kind::Entry, id: id.clone() };
-    let command = Command::Add { office: backend.office_typed(&message.office), values: message.values };
+    let command = Command::Add { office: backend.resolve_office(&message.office), values: message.values };
     let ((), mut meta) = backend.command_to::<Entry>(&context, request, target, command).await?;
-    let entry = backend.numbered::<Entry>(&context, &id, &mut meta, |entry| entry.head().number != 0).await;
+    let entry =
+        backend.wait_for_number::<Entry>(&context, &id, &mut meta, |entry| entry.head().number != 0).await;
     Ok(v1::AddRegisterEntryResponse { meta, number: entry.map_or(0, |entry| entry.head().number) })
 }
 
@@ -284,7 +285,7 @@ async fn correct_register_entry(
     request: WriteRequest,
     message: v1::CorrectRegisterEntryRequest,
 ) -> Result<v1::CorrectRegisterEntryResponse, Failure> {
-    let target = backend.entry_named(&context, &message.register, message.number).await?;
+    let target = backend.resolve_entry(&context, &message.register, message.number).await?;
     let v1::CorrectRegisterEntryRequest { values, reason, revision, .. } = message;
     let command = Command::Correct { values, reason, revision };
     let ((), meta) = backend.command_to::<Entry>(&context, request, target, command).await?;
@@ -297,7 +298,7 @@ async fn strike_register_entry(
     request: WriteRequest,
     message: v1::StrikeRegisterEntryRequest,
 ) -> Result<v1::StrikeRegisterEntryResponse, Failure> {
-    let target = backend.entry_named(&context, &message.register, message.number).await?;
+    let target = backend.resolve_entry(&context, &message.register, message.number).await?;
     let command = Command::Strike { reason: message.reason };
     let ((), meta) = backend.command_to::<Entry>(&context, request, target, command).await?;
     Ok(v1::StrikeRegisterEntryResponse { meta })
@@ -308,11 +309,11 @@ async fn get_register_entry(
     context: CallContext,
     message: v1::GetRegisterEntryRequest,
 ) -> Result<v1::GetRegisterEntryResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let scope = backend.scope(&context)?;
     let definition = backend.register(&message.register, false)?;
     let meta = backend.read_meta();
-    let found = backend.long_read(|| {
+    let found = backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
         let Some((id, entry)) = snapshot.register_entry(&definition.code, message.number)? else {
             return Ok(None);
@@ -320,7 +321,7 @@ async fn get_register_entry(
         // An entry has one commit per revision, one for its number, and one for striking it out.
         let commits = usize::try_from(REVISIONS_MAX + 2).unwrap_or(usize::MAX);
         let history = snapshot.history(&EntityRef { kind: Kind::Entry, id }, 0, commits)?;
-        Ok(Some((entry, history, counted(&snapshot, &definition)?)))
+        Ok(Some((entry, history, register_with_count(&snapshot, &definition)?)))
     })?;
     let (entry, history, register) = found.ok_or_else(|| entry_unknown(message.number))?;
     let content = &entry.head().content;
@@ -346,10 +347,10 @@ async fn list_register_entries(
     context: CallContext,
     message: v1::ListRegisterEntriesRequest,
 ) -> Result<v1::ListRegisterEntriesResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let reader = Reader::Staff(backend.scope(&context)?);
     let (what, page) = ((&*message.register, &*message.search), (message.page_size, &*message.page_token));
-    let Listed { meta, register, entries, next_page_token } =
+    let RegisterPage { meta, register, entries, next_page_token } =
         backend.entries(&context, &reader, what, page)?;
     Ok(v1::ListRegisterEntriesResponse { meta, register, entries, next_page_token })
 }
@@ -359,12 +360,12 @@ async fn list_public_entries(
     context: CallContext,
     message: v1::ListPublicEntriesRequest,
 ) -> Result<v1::ListPublicEntriesResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let Ok(Ok(_turn)) = tokio::time::timeout(PUBLIC_WAIT_MAX, PUBLIC_READS.acquire()).await else {
         return Err(Failure::exhausted("OVERLOADED", "too many read public registers at once"));
     };
     let (what, page) = ((&*message.register, &*message.search), (message.page_size, &*message.page_token));
-    let Listed { meta, register, entries, next_page_token } =
+    let RegisterPage { meta, register, entries, next_page_token } =
         backend.entries(&context, &Reader::Public, what, page)?;
     Ok(v1::ListPublicEntriesResponse { meta, register, entries, next_page_token })
 }

@@ -3,11 +3,11 @@
 use crate::wire::timestamp;
 use okno_proto::v1;
 use okno_reports::{
-    Definition, Fact, FactKind, Question, Sight, Table,
+    Definition, Fact, FactKind, ReportRequest, Table, Visibility,
     compute::Row,
     definition::{self, Chart, Column},
-    dimension::{Base, Dimension, authority_meant},
-    labels::Words,
+    dimension::{Base, Dimension, resolve_authority},
+    labels::Labeler,
     measure::Unit,
 };
 
@@ -23,7 +23,7 @@ pub fn column(column: &Column, english: bool) -> v1::ReportColumn {
         code: column.code.clone(),
         title: column.title.of(english).to_owned(),
         unit: unit.into(),
-        opens: column.opens(),
+        opens: column.drill_down(),
         charted: column.charted,
     }
 }
@@ -32,14 +32,15 @@ fn dimension(dimension: &Dimension, english: bool) -> v1::ReportDimension {
     v1::ReportDimension { code: dimension.code.clone(), title: dimension.title.of(english).to_owned() }
 }
 
-pub fn info(report: &Definition, sight: &Sight, english: bool) -> v1::ReportInfo {
+pub fn info(report: &Definition, visibility: &Visibility, english: bool) -> v1::ReportInfo {
     let chart = match report.chart {
         Chart::None => v1::ReportChart::Unspecified,
         Chart::Bars => v1::ReportChart::Bars,
         Chart::Lines => v1::ReportChart::Lines,
         Chart::Heat => v1::ReportChart::Heat,
     };
-    let offered = report.offered().filter(|one| one.base != Base::Officer || sight.sees_officers());
+    let offered =
+        report.applicable_dimensions().filter(|one| one.base != Base::Officer || visibility.sees_officers());
     v1::ReportInfo {
         code: report.code.clone(),
         title: report.title.of(english).to_owned(),
@@ -53,12 +54,12 @@ pub fn info(report: &Definition, sight: &Sight, english: bool) -> v1::ReportInfo
 }
 
 /// Converts a computed report, leaving `meta` unset.
-pub fn report(question: &Question<'_>, table: &Table, words: Words<'_>) -> v1::GetReportResponse {
+pub fn report(question: &ReportRequest<'_>, table: &Table, labels: Labeler<'_>) -> v1::GetReportResponse {
     let row = |row: &Row| {
         let keys = question.group.iter().zip(&row.keys);
         v1::ReportRow {
             keys: keys
-                .map(|(of, key)| v1::ReportKey { key: key.clone(), label: words.label(of, key) })
+                .map(|(of, key)| v1::ReportKey { key: key.clone(), label: labels.label(of, key) })
                 .collect(),
             cells: row.cells.iter().map(|value| v1::ReportCell { value: *value }).collect(),
             corrections: row.corrections,
@@ -71,10 +72,10 @@ pub fn report(question: &Question<'_>, table: &Table, words: Words<'_>) -> v1::G
     });
     v1::GetReportResponse {
         meta: None,
-        report: Some(info(question.report, question.sight, words.english)),
+        report: Some(info(question.report, question.visibility, labels.english)),
         from: question.period.from.to_string(),
         to: question.period.to.to_string(),
-        group: question.group.iter().map(|one| dimension(one, words.english)).collect(),
+        group: question.group.iter().map(|one| dimension(one, labels.english)).collect(),
         rows: table.rows.iter().map(row).collect(),
         total: Some(row(&table.total)),
         corrections: corrections.collect(),
@@ -82,13 +83,13 @@ pub fn report(question: &Question<'_>, table: &Table, words: Words<'_>) -> v1::G
 }
 
 /// Converts a fact, leaving `case_number` unset.
-pub fn fact(fact: &Fact, value: Option<f64>, words: Words<'_>) -> v1::ReportFact {
-    let key = |base, key: &str| Some(v1::ReportKey { key: key.to_owned(), label: words.name(base, key) });
+pub fn fact(fact: &Fact, value: Option<f64>, labels: Labeler<'_>) -> v1::ReportFact {
+    let key = |base, key: &str| Some(v1::ReportKey { key: key.to_owned(), label: labels.name(base, key) });
     let authority = match fact.authority.as_str() {
-        "" => words.catalogue.service(&fact.service).map_or("", |service| &service.authority),
-        typed => authority_meant(words.catalogue, typed),
+        "" => labels.catalogue.service(&fact.service).map_or("", |service| &service.authority),
+        typed => resolve_authority(labels.catalogue, typed),
     };
-    let mut told = v1::ReportFact {
+    let mut message = v1::ReportFact {
         kind: fact.kind.name().to_owned(),
         day: fact.day.to_string(),
         at: timestamp(fact.at_ms),
@@ -103,10 +104,10 @@ pub fn fact(fact: &Fact, value: Option<f64>, words: Words<'_>) -> v1::ReportFact
         ..Default::default()
     };
     let subject = match fact.kind {
-        FactKind::Visit | FactKind::Consultation => &mut told.ticket,
-        FactKind::Complaint | FactKind::ComplaintEnded => &mut told.complaint_id,
-        _ => &mut told.case_id,
+        FactKind::Visit | FactKind::Consultation => &mut message.ticket,
+        FactKind::Complaint | FactKind::ComplaintEnded => &mut message.complaint_id,
+        _ => &mut message.case_id,
     };
     subject.clone_from(&fact.subject);
-    told
+    message
 }

@@ -6,11 +6,11 @@
 
 use crate::failure::Failure;
 use okno_domain::entity::EntityRef;
-use okno_infra::chain;
+use okno_infra::error_chain;
 use okno_reports::{
     Error, Store, View,
-    extract::{Entry, Extractor, Past},
-    store::Place,
+    extract::{Entry, Extractor, JournalHistory},
+    store::JournalPosition,
 };
 use okno_runtime::query::{Change, Snapshot};
 use okno_settings::{between, section};
@@ -30,7 +30,7 @@ use tokio_util::sync::CancellationToken;
 
 /// The name of the facts' directory, within the data directory.
 const FOLDER: &str = "figures";
-const LOOK_EVERY: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// The interval between saves. After a crash, the node derives the facts since the last save again.
 const SAVE_EVERY: Duration = Duration::from_secs(60);
 /// The number of journal entries read at once. It bounds memory use, and how long a database snapshot is
@@ -39,13 +39,13 @@ pub const ENTRIES: usize = 256;
 /// The number of entries processed between two writes of facts while catching up.
 const ROUND_ENTRIES: usize = 16 * ENTRIES;
 /// The pause after each read, which splits the work into pieces that do not delay commands. It is skipped
-/// while the thread is at least `CATCHING_UP` entries behind.
-const REST: Duration = Duration::from_millis(2);
-const CATCHING_UP: u64 = 20_000;
+/// while the thread is at least `CATCH_UP_LAG` entries behind.
+const READ_PAUSE: Duration = Duration::from_millis(2);
+const CATCH_UP_LAG: u64 = 20_000;
 const PAUSE_AFTER_ERROR: Duration = Duration::from_secs(10);
 /// How long the fact store may be ahead of the database after startup. This happens after a power loss, until
 /// the database has reapplied its log.
-const AHEAD_FOR: Duration = Duration::from_secs(20);
+const AHEAD_GRACE: Duration = Duration::from_secs(20);
 /// The longest that a reader waits for the fact store to catch up, and again for a computation slot.
 const WAIT_MAX: Duration = Duration::from_secs(4);
 
@@ -64,24 +64,24 @@ section! {
     }
 }
 
-pub struct Figures {
+pub struct ReportFacts {
     folder: PathBuf,
     keep: bool,
     /// The latest view of the facts, or `None` while there are no trustworthy facts.
     views: watch::Sender<Option<View>>,
     thread: Mutex<Option<JoinHandle<()>>>,
-    turns: Arc<Semaphore>,
+    slots: Arc<Semaphore>,
     waiting: Semaphore,
 }
 
-impl Figures {
+impl ReportFacts {
     pub fn new(data_dir: &Path, settings: &ReportsSection) -> Self {
         Self {
             folder: data_dir.join(FOLDER),
             keep: settings.keep,
             views: watch::Sender::new(None),
             thread: Mutex::new(None),
-            turns: Arc::new(Semaphore::new(settings.at_once)),
+            slots: Arc::new(Semaphore::new(settings.at_once)),
             waiting: Semaphore::new(settings.waiting_max),
         }
     }
@@ -98,7 +98,7 @@ impl Figures {
     }
 
     /// Waits until the thread has noticed that the node is stopping, and has saved its facts.
-    pub async fn ended(&self) {
+    pub async fn join(&self) {
         let Some(thread) = self.thread.lock().take() else { return };
         thread.thread().unpark();
         if timeout(WAIT_MAX, tokio::task::spawn_blocking(move || thread.join())).await.is_err() {
@@ -131,10 +131,10 @@ impl Figures {
         work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
     ) -> Result<T, Failure> {
         let busy = || Failure::exhausted("REPORTS_BUSY", "the node computes as many reports as it may");
-        let turn = {
+        let slot = {
             let _place = self.waiting.try_acquire().map_err(|_| busy())?;
-            let turn = timeout(WAIT_MAX, Arc::clone(&self.turns).acquire_owned()).await;
-            turn.ok().and_then(Result::ok).ok_or_else(busy)?
+            let slot = timeout(WAIT_MAX, Arc::clone(&self.slots).acquire_owned()).await;
+            slot.ok().and_then(Result::ok).ok_or_else(busy)?
         };
         let (done, outcome) = oneshot::channel();
         // Use a new thread, because a lowered priority cannot be raised again. The thread holds the slot even
@@ -142,7 +142,7 @@ impl Figures {
         let spawned = thread::Builder::new().name("report".into()).spawn(move || {
             priority::lower(0);
             let result = work();
-            drop(turn);
+            drop(slot);
             let _ = done.send(result);
         });
         spawned.map_err(|_| busy())?;
@@ -153,11 +153,11 @@ impl Figures {
 
     fn follow(&self, journal: &StateReader, stop: &CancellationToken) {
         priority::lower(0);
-        while let Err(error) = self.count(journal, stop) {
+        while let Err(error) = self.derive_facts(journal, stop) {
             tracing::error!(%error, "figures are not kept up; trying again");
             let again = Instant::now() + PAUSE_AFTER_ERROR;
             while Instant::now() < again && !stop.is_cancelled() {
-                thread::park_timeout(LOOK_EVERY);
+                thread::park_timeout(POLL_INTERVAL);
             }
             if stop.is_cancelled() {
                 return;
@@ -166,14 +166,14 @@ impl Figures {
     }
 
     /// Derives facts from the journal, from the last saved position until the node stops.
-    fn count(&self, journal: &StateReader, stop: &CancellationToken) -> Result<(), Error> {
+    fn derive_facts(&self, journal: &StateReader, stop: &CancellationToken) -> Result<(), Error> {
         self.views.send_replace(None);
         let mut store = Store::open(&self.folder)?;
         let (began, mut saved, mut extractor) = (Instant::now(), Instant::now(), None);
         while !stop.is_cancelled() {
             let (place, applied) = (store.place(), journal.applied().0);
-            if applied < place.index && began.elapsed() < AHEAD_FOR {
-                thread::park_timeout(LOOK_EVERY / 10);
+            if applied < place.index && began.elapsed() < AHEAD_GRACE {
+                thread::park_timeout(POLL_INTERVAL / 10);
                 continue;
             }
             let foreign =
@@ -195,9 +195,9 @@ impl Figures {
                     Some(extractor) => extractor,
                     none => none.insert(Extractor::new(&past, through)?),
                 };
-                through = past.read(through, |entry| extractor.take(entry, &past, &mut facts))?;
-                if applied - place.index < CATCHING_UP {
-                    thread::sleep(REST);
+                through = past.read(through, |entry| extractor.process(entry, &past, &mut facts))?;
+                if applied - place.index < CATCH_UP_LAG {
+                    thread::sleep(READ_PAUSE);
                 }
             }
             if through > place.index {
@@ -209,7 +209,7 @@ impl Figures {
                 saved = Instant::now();
             }
             if through >= applied {
-                thread::park_timeout(LOOK_EVERY);
+                thread::park_timeout(POLL_INTERVAL);
             }
         }
         if store.is_damaged() { store.clear() } else { store.save() }
@@ -234,11 +234,14 @@ impl From<Error> for Failure {
 }
 
 fn unreadable(error: StorageError) -> Error {
-    Error::Journal(chain(&error))
+    Error::Journal(error_chain(&error))
 }
 
-fn place_at(journal: &StateReader, index: u64) -> Result<Place, Error> {
-    Ok(Place { index, chain: journal.view().chain_at(index).map_err(unreadable)?.unwrap_or_default() })
+fn place_at(journal: &StateReader, index: u64) -> Result<JournalPosition, Error> {
+    Ok(JournalPosition {
+        index,
+        chain: journal.view().chain_at(index).map_err(unreadable)?.unwrap_or_default(),
+    })
 }
 
 /// A snapshot of the journal. It pins storage resources, so hold it only briefly.
@@ -284,7 +287,7 @@ impl Journal {
     }
 }
 
-impl Past for Journal {
+impl JournalHistory for Journal {
     fn replay(&self, entity: &EntityRef, before: u64, each: &mut dyn FnMut(Entry<'_>)) -> Result<(), Error> {
         let mut after = 0;
         loop {

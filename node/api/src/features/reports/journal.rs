@@ -13,7 +13,7 @@ use std::{
 };
 
 /// The time that one call may spend reading. It is well within a caller's deadline.
-const STRETCH: Duration = Duration::from_secs(2);
+const READ_BUDGET: Duration = Duration::from_secs(2);
 /// The number of facts in memory at which a check ends its page.
 const FACTS_MAX: usize = 100_000;
 /// The size in bytes at which a page of exported lines ends.
@@ -24,7 +24,7 @@ pub async fn check(
     context: CallContext,
     message: v1::CheckFiguresRequest,
 ) -> Result<v1::CheckFiguresResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let period = query::period(&message.from, &message.to, &backend.query.world().directory)?;
     let filter = format!("{} {} {}", backend.node_id, message.from, message.to).into_bytes();
     let checked =
@@ -41,10 +41,11 @@ pub async fn check(
         };
         let (mut extractor, mut facts, mut through) = (Extractor::new(&journal, after)?, Vec::new(), after);
         let (began, mut of_entry) = (Instant::now(), Vec::new());
-        while through < end && began.elapsed() < STRETCH && facts.len() < FACTS_MAX {
+        while through < end && began.elapsed() < READ_BUDGET && facts.len() < FACTS_MAX {
             let read = journal.read(through, |entry| {
-                extractor.take(entry, &journal, &mut of_entry)?;
-                facts.extend(of_entry.drain(..).filter(|fact| fact.index <= end && period.holds(fact.day)));
+                extractor.process(entry, &journal, &mut of_entry)?;
+                facts
+                    .extend(of_entry.drain(..).filter(|fact| fact.index <= end && period.contains(fact.day)));
                 Ok(())
             });
             through = read?.min(end);
@@ -59,8 +60,8 @@ pub async fn check(
     }
     let differences = differences.into_iter().map(|one| v1::FiguresDifference {
         day: one.day.to_string(),
-        only_kept: one.only_kept,
-        only_in_journal: one.only_given,
+        only_kept: one.only_stored,
+        only_in_journal: one.only_derived,
     });
     let next = (through < end).then(|| backend.next_page(&context, &filter, &through.to_be_bytes()));
     Ok(v1::CheckFiguresResponse {
@@ -78,12 +79,12 @@ pub async fn lines(
     message: v1::ListJournalLinesRequest,
 ) -> Result<v1::ListJournalLinesResponse, Failure> {
     let after = position(backend.page(&context, 0, (1, 1), &[], &message.page_token)?.after.as_deref())?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let reader = backend.cluster.state();
     let read = backend.reports.run(move || {
         let (journal, began) = (Journal::of(&reader)?, Instant::now());
         let (mut through, mut lines, mut bytes) = (after.unwrap_or(0), Vec::new(), 0);
-        while through < journal.0.applied_index && began.elapsed() < STRETCH && bytes < BYTES_MAX {
+        while through < journal.0.applied_index && began.elapsed() < READ_BUDGET && bytes < BYTES_MAX {
             through = journal.read(through, |entry| {
                 lines.extend(export::lines(entry).inspect(|line| bytes += line.len()));
                 Ok(())

@@ -15,18 +15,18 @@ use crate::{
     rpc::Routes,
 };
 use okno_infra::identity::Kind;
-pub use query::{Asked, now_ms, sight};
+pub use query::{ResolvedQuery, now_ms, visibility};
 
 use okno_cluster::api::Proposer;
 use okno_domain::{
     case::Case,
-    reporting::{ENTITY_ID, Reporting, Sort},
+    reporting::{ENTITY_ID, Reporting, SettingKind},
 };
 use okno_proto::v1::{self};
 use okno_reports::{
-    Definition, Sight, View, definition,
+    Definition, View, Visibility, definition,
     files::{self, Format},
-    labels::Words,
+    labels::Labeler,
 };
 use okno_runtime::world::World;
 use prost::Message;
@@ -34,8 +34,12 @@ use std::sync::Arc;
 
 const PAGE: (u32, u32) = (50, 500);
 
-fn words(language: Language, world: &World) -> Words<'_> {
-    Words { english: language == Language::English, catalogue: &world.catalogue, directory: &world.directory }
+fn labels(language: Language, world: &World) -> Labeler<'_> {
+    Labeler {
+        english: language == Language::English,
+        catalogue: &world.catalogue,
+        directory: &world.directory,
+    }
 }
 
 /// Decodes a page position that consists of a single number.
@@ -48,20 +52,20 @@ fn position(after: Option<&[u8]>) -> Result<Option<u64>, Failure> {
 impl NodeBackend {
     /// Returns the region's report settings (reports, plans, schedules and partners) as applied on this node.
     pub fn reporting(&self) -> Result<Arc<Reporting>, Failure> {
-        let read = self.long_read(|| self.query.snapshot()?.entity::<Reporting>(ENTITY_ID))?;
+        let read = self.blocking_read(|| self.query.snapshot()?.entity::<Reporting>(ENTITY_ID))?;
         Ok(Arc::new(read.map(|read| read.value).unwrap_or_default()))
     }
 
     /// Waits for the read point, and returns the facts' visibility for the caller together with the report
     /// settings.
-    async fn report_sight(
+    async fn report_visibility(
         &self,
         context: &CallContext,
         read: Option<&v1::ReadOptions>,
-    ) -> Result<(Sight, Arc<Reporting>), Failure> {
-        self.read_point(context, read).await?;
+    ) -> Result<(Visibility, Arc<Reporting>), Failure> {
+        self.read_barrier(context, read).await?;
         let (caller, reporting) = (context.caller(), self.reporting()?);
-        let sight = sight(caller.kind, &caller.id, &self.query.world().directory, &reporting);
+        let sight = visibility(caller.kind, &caller.id, &self.query.world().directory, &reporting);
         Ok((sight.inspect_err(|denied| self.record_denial(context, denied.reason()))?, reporting))
     }
 
@@ -72,21 +76,27 @@ impl NodeBackend {
         context: &CallContext,
         read: Option<&v1::ReadOptions>,
         query: Option<v1::ReportQuery>,
-        work: impl FnOnce(&Asked, &View, Words<'_>) -> Result<T, Failure> + Send + 'static,
+        work: impl FnOnce(&ResolvedQuery, &View, Labeler<'_>) -> Result<T, Failure> + Send + 'static,
     ) -> Result<(T, Option<v1::ReadMeta>), Failure> {
         let query = query.unwrap_or_default();
-        let (sight, reporting) = self.report_sight(context, read).await?;
+        let (visibility, reporting) = self.report_visibility(context, read).await?;
         let (world, language) = (self.query.world(), context.language);
         let period = query::period(&query.from, &query.to, &world.directory)?;
         let view = self.reports.view(self.cluster.applied_index()).await?;
         let meta = self.read_meta_at(view.index());
         let caller = context.caller().clone();
-        let answer = self.reports.run(move || {
-            let asked = Asked::new(query, period, &reporting, &world, sight, Some(&view))?;
-            query::expect_marks_open(caller.kind, &caller.id, &asked.report, Some(period), &world.directory)?;
-            work(&asked, &view, words(language, &world))
+        let result = self.reports.run(move || {
+            let resolved = ResolvedQuery::new(query, period, &reporting, &world, visibility, Some(&view))?;
+            query::expect_ratings_visible(
+                caller.kind,
+                &caller.id,
+                &resolved.report,
+                Some(period),
+                &world.directory,
+            )?;
+            work(&resolved, &view, labels(language, &world))
         });
-        Ok((answer.await?, meta))
+        Ok((result.await?, meta))
     }
 }
 
@@ -109,14 +119,15 @@ async fn list_reports(
     context: CallContext,
     message: v1::ListReportsRequest,
 ) -> Result<v1::ListReportsResponse, Failure> {
-    let (sight, reporting) = backend.report_sight(&context, message.read.as_ref()).await?;
-    let info = |report: &Definition| convert::info(report, &sight, context.language == Language::English);
+    let (visibility, reporting) = backend.report_visibility(&context, message.read.as_ref()).await?;
+    let info =
+        |report: &Definition| convert::info(report, &visibility, context.language == Language::English);
     let (caller, world) = (context.caller(), backend.query.world());
     let open = |report: &Definition| {
-        query::expect_marks_open(caller.kind, &caller.id, report, None, &world.directory).is_ok()
+        query::expect_ratings_visible(caller.kind, &caller.id, report, None, &world.directory).is_ok()
     };
-    let reports = backend.long_read(|| {
-        let own = reporting.settings(Sort::Report).filter_map(|one| Definition::parse(&one.text).ok());
+    let reports = backend.blocking_read(|| {
+        let own = reporting.settings(SettingKind::Report).filter_map(|one| Definition::parse(&one.text).ok());
         let shipped = definition::shipped().iter().map(|(report, _)| report.clone());
         Ok(shipped.chain(own).filter(open).map(|report| info(&report)).collect())
     })?;
@@ -128,9 +139,9 @@ async fn get_report(
     context: CallContext,
     message: v1::GetReportRequest,
 ) -> Result<v1::GetReportResponse, Failure> {
-    let report = backend.report(&context, message.read.as_ref(), message.query, |asked, view, words| {
-        let question = asked.question();
-        Ok(convert::report(&question, &question.answer(view)?, words))
+    let report = backend.report(&context, message.read.as_ref(), message.query, |resolved, view, labels| {
+        let question = resolved.question();
+        Ok(convert::report(&question, &question.compute(view)?, labels))
     });
     let (report, meta) = report.await?;
     Ok(v1::GetReportResponse { meta, ..report })
@@ -148,30 +159,30 @@ async fn list_report_facts(
     let skip = position(page.after.as_deref())?.unwrap_or(0);
     let v1::ListReportFactsRequest { query, column, keys, .. } = message;
     let (reader, caller) = (backend.query.clone(), context.caller().clone());
-    let opened = backend.report(&context, read.as_ref(), query, move |asked, view, words| {
+    let opened = backend.report(&context, read.as_ref(), query, move |resolved, view, labels| {
         // A receipt's code can be derived from the case id, so ids go only to callers who may read the case
         // anyway.
         let with_ids = caller.kind != Kind::Partner;
         if with_ids {
-            Scope::of(caller.kind, &caller.id, words.directory)?;
+            Scope::of(caller.kind, &caller.id, labels.directory)?;
         }
-        let place = asked.report.opening(&column).map_err(Failure::Refused)?;
-        let opened = asked.question().open(view, place, &keys, skip, page.size)?;
+        let place = resolved.report.drill_down_column(&column).map_err(Failure::Refused)?;
+        let opened = resolved.question().drill_down(view, place, &keys, skip, page.size)?;
         let mut facts = Vec::new();
         for (fact, value) in &opened.facts {
-            let mut told = convert::fact(fact, *value, words);
-            if !told.case_id.is_empty() {
-                let case = reader.snapshot().and_then(|cases| cases.entity::<Case>(&told.case_id));
+            let mut item = convert::fact(fact, *value, labels);
+            if !item.case_id.is_empty() {
+                let case = reader.snapshot().and_then(|cases| cases.entity::<Case>(&item.case_id));
                 let case = case.map_err(|error| okno_reports::Error::Journal(error.to_string()))?;
-                let number = case.and_then(|case| case.value.head().shown_number());
-                told.case_number = number.map(|number| number.to_string()).unwrap_or_default();
+                let number = case.and_then(|case| case.value.head().public_number());
+                item.case_number = number.map(|number| number.to_string()).unwrap_or_default();
             }
             if !with_ids {
-                (told.case_id, told.complaint_id) = Default::default();
+                (item.case_id, item.complaint_id) = Default::default();
             }
-            facts.push(told);
+            facts.push(item);
         }
-        Ok((facts, opened.total, convert::column(&asked.report.columns[place], words.english)))
+        Ok((facts, opened.total, convert::column(&resolved.report.columns[place], labels.english)))
     });
     let ((facts, total, column), meta) = opened.await?;
     let next = Some(skip + facts.len() as u64).filter(|next| *next < total);
@@ -198,10 +209,11 @@ async fn get_report_file(
             return Err(Failure::field("format", "такого формата нет", "there is no such format"));
         }
     };
-    let file = backend.report(&context, message.read.as_ref(), message.query, move |asked, view, words| {
-        let question = asked.question();
-        Ok(files::write(format, &question, &question.answer(view)?, words)?)
-    });
+    let file =
+        backend.report(&context, message.read.as_ref(), message.query, move |resolved, view, labels| {
+            let question = resolved.question();
+            Ok(files::write(format, &question, &question.compute(view)?, labels)?)
+        });
     let (file, meta) = file.await?;
     let media_type = file.media_type.to_owned();
     Ok(v1::GetReportFileResponse { meta, name: file.name, media_type, content: file.content.into() })

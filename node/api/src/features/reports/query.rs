@@ -6,14 +6,14 @@ use okno_domain::{
     directory::{Directory, Role},
     entity::{Refusal, RefusalClass},
     refusal::{FIELD_INVALID, OFFICE_FOREIGN, REPORT_UNKNOWN, refuse},
-    reporting::{Reporting, Sort},
+    reporting::{Reporting, SettingKind},
     time::local_date,
     typed::{self, with_known},
 };
 use okno_infra::identity::Kind;
 use okno_proto::v1;
 use okno_reports::{
-    Definition, FactKind, Period, Question, Sight, View,
+    Definition, FactKind, Period, ReportRequest, View, Visibility,
     definition::{self, FILTERS_MAX},
     dimension::{Base, Dimension, Filter},
     plan::Plan,
@@ -35,15 +35,21 @@ pub fn now_ms() -> i64 {
 /// Parses a user-typed period. "Today" is the date in the office whose local time is furthest ahead.
 pub fn period(from: &str, to: &str, directory: &Directory) -> Result<Period, Failure> {
     let offset = directory.offices().map(|office| office.utc_offset_minutes).max().unwrap_or(0);
-    Period::typed(from, to, local_date(now_ms(), offset)).map_err(Failure::Refused)
+    Period::parse(from, to, local_date(now_ms(), offset)).map_err(Failure::Refused)
 }
 
 /// Returns the offices and authorities whose facts a caller may see (R-S1, R-P2).
-pub fn sight(kind: Kind, id: &str, directory: &Directory, reporting: &Reporting) -> Result<Sight, Failure> {
+pub fn visibility(
+    kind: Kind,
+    id: &str,
+    directory: &Directory,
+    reporting: &Reporting,
+) -> Result<Visibility, Failure> {
     match kind {
         Kind::Partner => {
-            let grant = reporting.setting(Sort::Partner, id).and_then(|one| Partner::parse(&one.text).ok());
-            grant.map(Partner::sight).ok_or_else(|| {
+            let grant =
+                reporting.setting(SettingKind::Partner, id).and_then(|one| Partner::parse(&one.text).ok());
+            grant.map(Partner::visibility).ok_or_else(|| {
                 let (russian, english) =
                     ("Вашей организации отчёты не открыты", "no reports were granted to this partner");
                 Failure::refused(RefusalClass::PermissionDenied, "ACCESS_DENIED", russian, english)
@@ -51,11 +57,11 @@ pub fn sight(kind: Kind, id: &str, directory: &Directory, reporting: &Reporting)
         }
         // Administrators add reports, so they must see them. They still cannot read cases.
         Kind::Operator if directory.person(id).is_some_and(|person| person.role == Role::Administrator) => {
-            Ok(Sight::All)
+            Ok(Visibility::All)
         }
         _ => Ok(match Scope::of(kind, id, directory)? {
-            Scope::All => Sight::All,
-            Scope::Offices(offices) => Sight::Some { offices, authorities: Vec::new() },
+            Scope::All => Visibility::All,
+            Scope::Offices(offices) => Visibility::Some { offices, authorities: Vec::new() },
         }),
     }
 }
@@ -63,14 +69,14 @@ pub fn sight(kind: Kind, id: &str, directory: &Directory, reporting: &Reporting)
 /// Checks that the caller may see a report that includes quality ratings. Comparing a report before and after
 /// a visitor uses the kiosk would reveal that visitor's rating (R-I11). Officers therefore see no ratings.
 /// Partners, whose staff may work at a window, see only days that have ended in every office.
-pub fn expect_marks_open(
+pub fn expect_ratings_visible(
     kind: Kind,
     id: &str,
     report: &Definition,
     period: Option<Period>,
     directory: &Directory,
 ) -> Result<(), Failure> {
-    if !report.kinds().contains(&FactKind::Mark) {
+    if !report.kinds().contains(&FactKind::Rating) {
         return Ok(());
     }
     let offset = directory.offices().map(|office| office.utc_offset_minutes).min().unwrap_or(0);
@@ -89,28 +95,28 @@ pub fn expect_marks_open(
 pub fn definition(reporting: &Reporting, typed: &str) -> Result<Definition, Refusal> {
     let shipped = || definition::shipped().iter().map(|(report, _)| report);
     let known = || {
-        let own = reporting.settings(Sort::Report).map(|one| one.code.as_str());
+        let own = reporting.settings(SettingKind::Report).map(|one| one.code.as_str());
         shipped().map(|report| report.code.as_str()).chain(own)
     };
-    let code = typed::meant(typed, known()).unwrap_or_default();
-    match (shipped().find(|report| report.code == code), reporting.setting(Sort::Report, code)) {
+    let code = typed::resolve(typed, known()).unwrap_or_default();
+    match (shipped().find(|report| report.code == code), reporting.setting(SettingKind::Report, code)) {
         (Some(report), _) => Ok(report.clone()),
         (None, Some(own)) => Definition::parse(&own.text),
         (None, None) => Err(with_known(refuse(REPORT_UNKNOWN), "report", typed, known())),
     }
 }
 
-pub struct Asked {
+pub struct ResolvedQuery {
     pub report: Definition,
     pub world: Arc<World>,
     period: Period,
     group: Vec<Dimension>,
     filters: Vec<Filter>,
-    sight: Sight,
+    visibility: Visibility,
     plans: Vec<Plan>,
 }
 
-impl Asked {
+impl ResolvedQuery {
     /// Resolves a query. With `view`, filters may also name offices and officers that no longer exist but
     /// appear in the facts.
     pub fn new(
@@ -118,7 +124,7 @@ impl Asked {
         period: Period,
         reporting: &Reporting,
         world: &Arc<World>,
-        sight: Sight,
+        visibility: Visibility,
         view: Option<&View>,
     ) -> Result<Self, Failure> {
         let report = definition(reporting, &query.report).map_err(Failure::Refused)?;
@@ -131,18 +137,18 @@ impl Asked {
         }
         let filter = |filter: v1::ReportFilter| {
             let mut filter = report.filter(&filter.dimension, filter.keys)?;
-            put_right(&mut filter, world, &sight, view).map(|()| filter)
+            resolve_keys(&mut filter, world, &visibility, view).map(|()| filter)
         };
         let filters =
             query.filters.into_iter().map(filter).collect::<Result<_, _>>().map_err(Failure::Refused)?;
-        let plans = reporting.settings(Sort::Plan).filter(|plan| {
+        let plans = reporting.settings(SettingKind::Plan).filter(|plan| {
             report.needs_plans()
                 && plan.code.parse().is_ok_and(|year| (period.from.year()..=period.to.year()).contains(&year))
         });
         let plans =
             plans.map(|plan| Plan::parse(&plan.text)).collect::<Result<_, _>>().map_err(Failure::Refused)?;
         let group = report.grouping(&query.group).map_err(Failure::Refused)?;
-        Ok(Self { report, world: Arc::clone(world), period, group, filters, sight, plans })
+        Ok(Self { report, world: Arc::clone(world), period, group, filters, visibility, plans })
     }
 
     pub fn of_schedule(
@@ -150,7 +156,7 @@ impl Asked {
         period: Period,
         reporting: &Reporting,
         world: &Arc<World>,
-        sight: Sight,
+        visibility: Visibility,
     ) -> Result<Self, Failure> {
         let filters =
             schedule.filters.iter().cloned().map(|(dimension, keys)| v1::ReportFilter { dimension, keys });
@@ -160,16 +166,16 @@ impl Asked {
             filters: filters.collect(),
             ..Default::default()
         };
-        Self::new(query, period, reporting, world, sight, None)
+        Self::new(query, period, reporting, world, visibility, None)
     }
 
-    pub fn question(&self) -> Question<'_> {
-        Question {
+    pub fn question(&self) -> ReportRequest<'_> {
+        ReportRequest {
             report: &self.report,
             period: self.period,
             group: self.group.clone(),
             filters: self.filters.clone(),
-            sight: &self.sight,
+            visibility: &self.visibility,
             catalogue: &self.world.catalogue,
             plans: &self.plans,
         }
@@ -178,27 +184,32 @@ impl Asked {
 
 /// Resolves a filter's keys to known codes, and refuses unknown ones. A typo would otherwise produce a
 /// plausible report of zeros.
-fn put_right(filter: &mut Filter, world: &World, sight: &Sight, view: Option<&View>) -> Result<(), Refusal> {
-    let (base, World { catalogue, directory, .. }) = (filter.dimension.plain(), world);
+fn resolve_keys(
+    filter: &mut Filter,
+    world: &World,
+    visibility: &Visibility,
+    view: Option<&View>,
+) -> Result<(), Refusal> {
+    let (base, World { catalogue, directory, .. }) = (filter.dimension.as_base(), world);
     let known: Vec<&str> = match base {
         Some(Base::Office) => directory.offices().map(|one| one.code.as_str()).collect(),
         Some(Base::Service) => catalogue.services().map(|one| one.code.as_str()).collect(),
         Some(Base::Authority) => catalogue.authorities().map(|one| one.code.as_str()).collect(),
-        Some(Base::Officer) if sight.sees_officers() => {
+        Some(Base::Officer) if visibility.sees_officers() => {
             directory.people().map(|one| one.id.as_str()).collect()
         }
         _ => return Ok(()),
     };
     for key in filter.keys.iter_mut().filter(|key| !key.is_empty()) {
-        if !known.contains(&key.as_str()) && !view.is_some_and(|view| view.knows(key)) {
+        if !known.contains(&key.as_str()) && !view.is_some_and(|view| view.mentions(key)) {
             let title = &filter.dimension.title.ru;
             let unknown = || Refusal {
                 text_ru: format!("{title}: такого нет"),
                 ..with_known(refuse(FIELD_INVALID), &filter.dimension.code, key, known.iter().copied())
             };
-            *key = typed::meant(key, known.iter().copied()).ok_or_else(unknown)?.to_owned();
+            *key = typed::resolve(key, known.iter().copied()).ok_or_else(unknown)?.to_owned();
         }
-        if base == Some(Base::Office) && !sight.reaches(key) {
+        if base == Some(Base::Office) && !visibility.includes_office(key) {
             return Err(refuse(OFFICE_FOREIGN).with("office", key.as_str()));
         }
     }

@@ -1,7 +1,7 @@
 //! Handlers for the region's report settings: report definitions, plans, schedules and partners. Each file is
 //! parsed and validated here before the cluster stores it.
 
-use super::{Asked, now_ms};
+use super::{ResolvedQuery, now_ms};
 use crate::{
     backend::{Backend, WriteRequest},
     failure::Failure,
@@ -13,21 +13,21 @@ use okno_domain::{
     directory::Role,
     entity::RefusalClass,
     exchange::Outcome,
-    reporting::{Command, Letter, Reporting, Sort},
+    reporting::{Command, Email, Reporting, SettingKind},
     typed,
 };
 use okno_infra::identity::Kind;
 use okno_proto::v1;
-use okno_reports::{Definition, Sight, definition, plan::Plan, schedule::Schedule, visibility::Partner};
+use okno_reports::{Definition, Visibility, definition, plan::Plan, schedule::Schedule, visibility::Partner};
 use okno_runtime::world::World;
 use std::sync::Arc;
 
-fn sort(kind: i32) -> Result<Sort, Failure> {
+fn sort(kind: i32) -> Result<SettingKind, Failure> {
     match v1::ReportSettingKind::try_from(kind) {
-        Ok(v1::ReportSettingKind::Report) => Ok(Sort::Report),
-        Ok(v1::ReportSettingKind::Plan) => Ok(Sort::Plan),
-        Ok(v1::ReportSettingKind::Schedule) => Ok(Sort::Schedule),
-        Ok(v1::ReportSettingKind::Partner) => Ok(Sort::Partner),
+        Ok(v1::ReportSettingKind::Report) => Ok(SettingKind::Report),
+        Ok(v1::ReportSettingKind::Plan) => Ok(SettingKind::Plan),
+        Ok(v1::ReportSettingKind::Schedule) => Ok(SettingKind::Schedule),
+        Ok(v1::ReportSettingKind::Partner) => Ok(SettingKind::Partner),
         _ => Err(Failure::field(
             "kind",
             "отчёт, план, рассылка или партнёр",
@@ -50,13 +50,18 @@ fn expect_role(backend: &Backend, context: &CallContext, roles: &[Role]) -> Resu
 }
 
 /// Validates a settings file and returns its code.
-fn checked(sort: Sort, text: &str, reporting: &Reporting, world: &Arc<World>) -> Result<String, Failure> {
+fn validate(
+    sort: SettingKind,
+    text: &str,
+    reporting: &Reporting,
+    world: &Arc<World>,
+) -> Result<String, Failure> {
     let refused = Failure::Refused;
     sort.expect_fits(text).map_err(refused)?;
     Ok(match sort {
-        Sort::Report => {
+        SettingKind::Report => {
             let code = Definition::parse(text).map_err(refused)?.code;
-            if typed::meant(&code, definition::shipped().iter().map(|(report, _)| report.code.as_str()))
+            if typed::resolve(&code, definition::shipped().iter().map(|(report, _)| report.code.as_str()))
                 .is_some()
             {
                 let russian = "так называется готовый отчёт, выберите другой код";
@@ -68,17 +73,23 @@ fn checked(sort: Sort, text: &str, reporting: &Reporting, world: &Arc<World>) ->
             }
             code
         }
-        Sort::Plan => {
+        SettingKind::Plan => {
             let plan = Plan::parse(text).map_err(refused)?;
             plan.check(&world.catalogue, &world.directory).map_err(refused)?;
             plan.year.to_string()
         }
-        Sort::Schedule => {
+        SettingKind::Schedule => {
             let schedule = Schedule::parse(text).map_err(refused)?;
-            Asked::of_schedule(&schedule, schedule.due(now_ms(), 0), reporting, world, Sight::All)?;
+            ResolvedQuery::of_schedule(
+                &schedule,
+                schedule.due(now_ms(), 0),
+                reporting,
+                world,
+                Visibility::All,
+            )?;
             schedule.code
         }
-        Sort::Partner => {
+        SettingKind::Partner => {
             let partner = Partner::parse(text).map_err(refused)?;
             partner.check(&world.catalogue, &world.directory).map_err(refused)?;
             partner.code
@@ -94,15 +105,16 @@ pub async fn put(
     let meta = message.meta.take();
     let (request, sort) = (WriteRequest::of(&context, meta, &message)?, sort(message.kind)?);
     // Catch up first, because validation reads this node's state, which may lag.
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     expect_role(&backend, &context, &[Role::Administrator])?;
     let v1::PutReportSettingRequest { mut code, text, dry_run, .. } = message;
     let (reporting, world) = (backend.reporting()?, backend.query.world());
     if text.is_empty() {
         crate::wire::required("code", &code)?;
         let mut schedules =
-            reporting.settings(Sort::Schedule).filter_map(|one| Schedule::parse(&one.text).ok());
-        if let Some(Schedule { code, .. }) = schedules.find(|one| sort == Sort::Report && one.report == code)
+            reporting.settings(SettingKind::Schedule).filter_map(|one| Schedule::parse(&one.text).ok());
+        if let Some(Schedule { code, .. }) =
+            schedules.find(|one| sort == SettingKind::Report && one.report == code)
         {
             let russian = format!("отчёт нужен рассылке {code}, сначала уберите её");
             return Err(Failure::field(
@@ -112,7 +124,7 @@ pub async fn put(
             ));
         }
     } else {
-        let own = tokio::task::block_in_place(|| checked(sort, &text, &reporting, &world))?;
+        let own = tokio::task::block_in_place(|| validate(sort, &text, &reporting, &world))?;
         if !code.is_empty() && code != own {
             return Err(Failure::field(
                 "code",
@@ -130,13 +142,13 @@ pub async fn put(
     Ok(v1::PutReportSettingResponse { meta, code })
 }
 
-fn fate(letter: &Letter) -> String {
-    let fate = match &letter.outcome {
+fn delivery_status(letter: &Email) -> String {
+    let delivery_status = match &letter.outcome {
         None => "sending".to_owned(),
         Some(Outcome::Answered) => "sent".to_owned(),
         Some(other) => format!("{} {}", other.name(), other.reason()),
     };
-    format!("{}: {}", letter.to, fate.trim_end())
+    format!("{}: {}", letter.to, delivery_status.trim_end())
 }
 
 pub async fn list(
@@ -145,25 +157,30 @@ pub async fn list(
     message: v1::ListReportSettingsRequest,
 ) -> Result<v1::ListReportSettingsResponse, Failure> {
     let (kind, sort) = (message.kind, sort(message.kind)?);
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     expect_role(&backend, &context, &[Role::Administrator, Role::Auditor])?;
     let (meta, reporting) = (backend.read_meta(), backend.reporting()?);
-    let told = |code: &str, text: &str| v1::ReportSetting {
+    let setting = |code: &str, text: &str| v1::ReportSetting {
         kind,
         code: code.into(),
         text: text.into(),
         ..Default::default()
     };
-    let shipped = definition::shipped().iter().filter(|_| sort == Sort::Report);
+    let shipped = definition::shipped().iter().filter(|_| sort == SettingKind::Report);
     let own = reporting.settings(sort).map(|one| {
-        let round = reporting.round(&one.code).filter(|_| sort == Sort::Schedule);
+        let round = reporting.round(&one.code).filter(|_| sort == SettingKind::Schedule);
         v1::ReportSetting {
             changed_at: timestamp(one.changed_ms),
             sent_until: round.map(|round| round.until.to_string()).unwrap_or_default(),
-            fate: round.iter().flat_map(|round| &round.letters).map(fate).collect::<Vec<_>>().join("; "),
-            ..told(&one.code, &one.text)
+            fate: round
+                .iter()
+                .flat_map(|round| &round.letters)
+                .map(delivery_status)
+                .collect::<Vec<_>>()
+                .join("; "),
+            ..setting(&one.code, &one.text)
         }
     });
-    let settings = shipped.map(|(report, text)| told(&report.code, text)).chain(own).collect();
+    let settings = shipped.map(|(report, text)| setting(&report.code, text)).chain(own).collect();
     Ok(v1::ListReportSettingsResponse { meta, settings })
 }

@@ -48,17 +48,17 @@ impl Backend {
         exchange: &Exchange,
         english: bool,
     ) -> Result<v1::KindExchange, Failure> {
-        let mut told = convert::exchange(case, exchange, &self.query.world().catalogue, english);
-        if told.state == "sent"
+        let mut view = convert::exchange(case, exchange, &self.query.world().catalogue, english);
+        if view.state == "sent"
             && let Some(channel) = self.channel_head(&exchange.channel)?
         {
             if channel.root.mode == Mode::Paused {
-                "paused".clone_into(&mut told.held);
+                "paused".clone_into(&mut view.held);
             } else if !matches!(channel.root.account.breaker, Breaker::Closed { .. }) {
-                "broken".clone_into(&mut told.held);
+                "broken".clone_into(&mut view.held);
             }
         }
-        Ok(told)
+        Ok(view)
     }
 
     /// Returns a message body as a downloadable file, or `None` if the body is gone.
@@ -93,14 +93,14 @@ pub(crate) async fn list(
     message: v1::ListKindRequestsRequest,
 ) -> Result<v1::ListKindRequestsResponse, Failure> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let (case, world, english) = (&read.value, backend.query.world(), english(&context));
     let mut requests = case
         .desk_requests()
         .map(|one| backend.kind_exchange(case, one, english))
         .collect::<Result<Vec<_>, _>>()?;
-    let letters = case.letters().filter(|one| world.catalogue.data_kind(&one.letter.kind).is_some());
+    let letters = case.inbound_messages().filter(|one| world.catalogue.data_kind(&one.letter.kind).is_some());
     requests.extend(letters.map(|one| convert::letter(one, &world.catalogue, english)));
     Ok(v1::ListKindRequestsResponse { meta: backend.read_meta_at(read.applied_index), requests })
 }
@@ -111,32 +111,33 @@ pub(crate) async fn get(
     message: v1::GetAnswerRequest,
 ) -> Result<v1::GetAnswerResponse, Failure> {
     let (id, number) = (case_ref(&message.case_id)?.id, message.number);
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let (case, world, english) = (&read.value, backend.query.world(), english(&context));
-    let mut told = v1::GetAnswerResponse {
+    let mut view = v1::GetAnswerResponse {
         meta: backend.read_meta_at(read.applied_index),
         page: 1,
         ..Default::default()
     };
     let body = if message.letter {
-        let letter = case.letters().find(|one| one.number == number).ok_or_else(|| unknown(number))?;
-        (told.request, told.forgotten) =
+        let letter =
+            case.inbound_messages().find(|one| one.number == number).ok_or_else(|| unknown(number))?;
+        (view.request, view.forgotten) =
             (Some(convert::letter(letter, &world.catalogue, english)), letter.forgotten);
         Some(&letter.letter.body)
     } else {
         let exchange =
             case.desk_requests().find(|one| one.number == number).ok_or_else(|| unknown(number))?;
-        (told.request, told.forgotten) =
+        (view.request, view.forgotten) =
             (Some(backend.kind_exchange(case, exchange, english)?), exchange.forgotten);
         if let Some(((_, kind), fields)) =
             world.catalogue.data_kind(&exchange.kind).zip(backend.sent_fields(exchange)?)
         {
-            (told.asked, told.values) = (convert::told(kind, &fields, english), kind.written(&fields));
-            told.page = u32::try_from(fields.page()).unwrap_or(u32::MAX);
+            (view.asked, view.values) = (convert::field_rows(kind, &fields, english), kind.written(&fields));
+            view.page = u32::try_from(fields.page()).unwrap_or(u32::MAX);
         }
         for (other, n) in exchange.others.iter().zip(1..) {
-            told.files.extend(backend.body_file("passed", &format!("message-{n}"), other)?);
+            view.files.extend(backend.body_file("passed", &format!("message-{n}"), other)?);
         }
         exchange.answer.as_ref()
     };
@@ -144,14 +145,14 @@ pub(crate) async fn get(
         match backend.read_answer(&context, body).await? {
             Some(answer) => {
                 // If the request was sent, the channel lists the sent message first.
-                if let Some(left) = told.files.first_mut().filter(|_| !answer.message_id.is_empty()) {
+                if let Some(left) = view.files.first_mut().filter(|_| !answer.message_id.is_empty()) {
                     (left.role, left.name) = ("sent".to_owned(), left.name.replace("message-1", "request"));
                 }
-                told.files.extend(convert::files(&answer));
-                told.answer = Some(convert::answer(answer));
+                view.files.extend(convert::files(&answer));
+                view.answer = Some(convert::answer(answer));
             }
-            None => told.files.extend(backend.body_file("received", "answer", body)?),
+            None => view.files.extend(backend.body_file("received", "answer", body)?),
         }
     }
-    Ok(told)
+    Ok(view)
 }

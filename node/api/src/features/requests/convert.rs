@@ -4,16 +4,16 @@ use crate::wire::{actor, timestamp};
 use okno_client::state::{self, Answer, Charge};
 use okno_domain::{
     case::{
-        Case, CaseLetter, Exchange, ExchangeState, Step,
+        Case, CaseInbound, Exchange, ExchangeState, Step,
         charges::{Balance, ChargeStatus},
     },
     catalogue::Catalogue,
-    kinds::{DataKind, Holds, KindsModule, Request, payer_shown},
+    kinds::{DataKind, FieldType, KindsModule, Request, payer_shown},
 };
 use okno_proto::v1;
 
 /// The maximum number of rows, of charges and of payments that are returned for one answer.
-const SHOWN_MAX: usize = 5_000;
+const ROWS_MAX: usize = 5_000;
 
 /// Converts a kind of data. `documents` are the choices for fields that take one of the case's documents.
 pub fn kind(
@@ -30,14 +30,14 @@ pub fn kind(
         required: field.required,
         fixed: field.fixed,
         choices: match &field.holds {
-            Holds::Choice(choices) => choices
+            FieldType::Choice(choices) => choices
                 .iter()
                 .map(|one| v1::DataChoice {
                     value: one.value.clone(),
                     label: one.label.of(english).to_owned(),
                 })
                 .collect(),
-            Holds::Document => documents.to_vec(),
+            FieldType::Document => documents.to_vec(),
             _ => Vec::new(),
         },
     });
@@ -55,9 +55,11 @@ pub fn kind(
 }
 
 /// Returns a request's fields as labelled rows for display.
-pub fn told(kind: &DataKind, request: &Request, english: bool) -> Vec<v1::AnswerRow> {
-    let told = kind.told(request, english);
-    told.map(|(field, value)| v1::AnswerRow { label: field.label.of(english).to_owned(), value }).collect()
+pub fn field_rows(kind: &DataKind, request: &Request, english: bool) -> Vec<v1::AnswerRow> {
+    let field_rows = kind.display_values(request, english);
+    field_rows
+        .map(|(field, value)| v1::AnswerRow { label: field.label.of(english).to_owned(), value })
+        .collect()
 }
 
 /// Returns a kind's title, or its code if its module no longer defines it.
@@ -71,10 +73,10 @@ pub fn exchange(case: &Case, exchange: &Exchange, catalogue: &Catalogue, english
     let (state, summary) = match &exchange.state {
         ExchangeState::Closed { outcome, .. } if outcome.is_answered() => {
             // An answer that arrived after the officer gave up has no summary of its own.
-            let said = request
+            let text = request
                 .map(|one| one.answer.as_str())
-                .filter(|said| !matches!(*said, "answered" | "withdrawn"));
-            (outcome.name(), said.unwrap_or_default())
+                .filter(|text| !matches!(*text, "answered" | "withdrawn"));
+            (outcome.name(), text.unwrap_or_default())
         }
         ExchangeState::Closed { outcome, .. } => (outcome.name(), outcome.reason()),
         // The request was withdrawn, but the channel has not confirmed that yet.
@@ -100,7 +102,7 @@ pub fn exchange(case: &Case, exchange: &Exchange, catalogue: &Catalogue, english
     }
 }
 
-pub fn letter(letter: &CaseLetter, catalogue: &Catalogue, english: bool) -> v1::KindExchange {
+pub fn letter(letter: &CaseInbound, catalogue: &Catalogue, english: bool) -> v1::KindExchange {
     v1::KindExchange {
         number: letter.number,
         letter: true,
@@ -123,7 +125,7 @@ fn payee(payee: state::Payee) -> Option<v1::StatePayee> {
 }
 
 fn charge(charge: Charge) -> v1::StateCharge {
-    let standing = match balance(&charge).status() {
+    let status = match balance(&charge).status() {
         ChargeStatus::Due => "due",
         ChargeStatus::Paid => "paid",
         ChargeStatus::Annulled => "annulled",
@@ -139,7 +141,7 @@ fn charge(charge: Charge) -> v1::StateCharge {
         payer: payer(charge.payer),
         payee: payee(charge.payee),
         reconciled: charge.reconciled.into(),
-        standing: standing.to_owned(),
+        standing: status.to_owned(),
     }
 }
 
@@ -183,9 +185,9 @@ pub fn files(answer: &Answer) -> Vec<v1::AnswerFile> {
 pub fn answer(answer: Answer) -> v1::AuthorityAnswer {
     let rows: usize = answer.sections.iter().map(|section| section.rows.len()).sum();
     let counts = [rows, answer.charges.len(), answer.payments.len()];
-    let left_out: usize = counts.iter().map(|count| count.saturating_sub(SHOWN_MAX)).sum();
-    let mut room = SHOWN_MAX;
-    let sections = answer.sections.into_iter().take(SHOWN_MAX).map_while(|section| {
+    let left_out: usize = counts.iter().map(|count| count.saturating_sub(ROWS_MAX)).sum();
+    let mut room = ROWS_MAX;
+    let sections = answer.sections.into_iter().take(ROWS_MAX).map_while(|section| {
         let full = room == 0;
         let rows = section
             .rows
@@ -205,8 +207,8 @@ pub fn answer(answer: Answer) -> v1::AuthorityAnswer {
         .to_owned(),
         summary: answer.summary,
         sections: sections.collect(),
-        charges: answer.charges.into_iter().take(SHOWN_MAX).map(charge).collect(),
-        payments: answer.payments.into_iter().take(SHOWN_MAX).map(payment).collect(),
+        charges: answer.charges.into_iter().take(ROWS_MAX).map(charge).collect(),
+        payments: answer.payments.into_iter().take(ROWS_MAX).map(payment).collect(),
         more: answer.more,
         signed_by: answer.signed_by,
         test: answer.test,

@@ -9,19 +9,19 @@ pub(crate) mod convert;
 pub(crate) mod payment;
 
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::{Failure, Language},
-    features::{cases::case_ref, exchanges::body_forgotten, forms::sheets},
+    features::{cases::case_ref, exchanges::body_expired, forms::sheets},
     middleware::CallContext,
     rpc::Routes,
 };
 use okno_domain::{
-    case::{Case, Command, Exchange, ExchangeState, Reply, kinds::KindsAsk},
-    catalogue::{AskOrder, Catalogue, process::REQUESTS_MAX},
+    case::{Case, Command, Exchange, ExchangeState, Reply, kinds::KindsRequest},
+    catalogue::{Catalogue, SendOrder, process::REQUESTS_MAX},
     directory::Directory,
     entity::Refusal,
     exchange::sha256,
-    kinds::{self, DataKind, Faults, Filling},
+    kinds::{self, DataKind, FieldErrors, FillContext},
     level,
     refusal::{ASK_OPEN, CALL_TOO_LARGE, REQUEST_UNKNOWN, refuse},
 };
@@ -42,9 +42,9 @@ pub(crate) fn filling<'a>(
     (case_id, case): (&'a str, &'a Case),
     catalogue: &'a Catalogue,
     directory: &'a Directory,
-) -> Filling<'a> {
+) -> FillContext<'a> {
     let (officer, now_ms) = (&context.caller().id, crate::sessions::now_ms());
-    Filling { case, case_id, applicant: 0, officer, officer_snils, now_ms, catalogue, directory }
+    FillContext { case, case_id, applicant: 0, officer, officer_snils, now_ms, catalogue, directory }
 }
 
 /// Removes from a request body all attachments that its fields do not refer to. An officer's signed statement
@@ -88,11 +88,11 @@ impl Backend {
             let open =
                 case.requests().any(|request| request.number == one.number && request.answered_ms.is_none());
             match open.then(|| self.sent_fields(one)).transpose()? {
-                Some(Some(sent)) if kind.asks_the_same(&sent, fields) => {
+                Some(Some(sent)) if kind.is_same_request(&sent, fields) => {
                     return Err(Failure::Refused(refuse(ASK_OPEN).with("ask", kind.code.clone())));
                 }
                 // An office server has only the bodies of requests that it made offline.
-                Some(None) if self.platform.office().is_some() => return Err(crate::platform::line_needed()),
+                Some(None) if self.platform.office().is_some() => return Err(crate::platform::link_needed()),
                 _ => {}
             }
         }
@@ -103,20 +103,20 @@ impl Backend {
     /// errors.
     pub(crate) fn kind_request<'a>(
         &self,
-        filling: Filling<'a>,
-        told: &v1::KindRequest,
-    ) -> Result<(&'a DataKind, Result<kinds::Request, Faults>), Failure> {
-        let Filling { case, catalogue, .. } = filling;
-        if told.again > 0 {
+        filling: FillContext<'a>,
+        input: &v1::KindRequest,
+    ) -> Result<(&'a DataKind, Result<kinds::Request, FieldErrors>), Failure> {
+        let FillContext { case, catalogue, .. } = filling;
+        if input.again > 0 {
             let earlier = case
                 .desk_requests()
-                .find(|one| one.number == told.again)
-                .ok_or_else(|| unknown(told.again))?;
-            let (_, kind) = case.askable(&earlier.kind, catalogue).map_err(Failure::Refused)?;
-            let fields = self.sent_fields(earlier)?.ok_or_else(|| self.platform.absent(body_forgotten()))?;
-            return match (told.next_page, kind.paged) {
-                (false, _) => Ok((kind, kind.again(fields, &filling))),
-                (true, true) => Ok((kind, kind.again(fields.next_page(), &filling))),
+                .find(|one| one.number == input.again)
+                .ok_or_else(|| unknown(input.again))?;
+            let (_, kind) = case.requestable(&earlier.kind, catalogue).map_err(Failure::Refused)?;
+            let fields = self.sent_fields(earlier)?.ok_or_else(|| self.platform.not_found(body_expired()))?;
+            return match (input.next_page, kind.paged) {
+                (false, _) => Ok((kind, kind.for_resend(fields, &filling))),
+                (true, true) => Ok((kind, kind.for_resend(fields.next_page(), &filling))),
                 (true, false) => Err(Failure::field(
                     "next_page",
                     "у такого ответа нет страниц",
@@ -124,9 +124,9 @@ impl Backend {
                 )),
             };
         }
-        let (_, kind) = case.askable(told.kind.trim(), catalogue).map_err(Failure::Refused)?;
+        let (_, kind) = case.requestable(input.kind.trim(), catalogue).map_err(Failure::Refused)?;
         let suited = case.applicants().zip(1..).position(|(one, place)| {
-            (told.applicant == 0 || told.applicant == place)
+            (input.applicant == 0 || input.applicant == place)
                 && kind.scope.holds(&case.head().service, one.receiver_kind())
         });
         let applicant = suited.ok_or_else(|| {
@@ -136,7 +136,7 @@ impl Backend {
                 "expected an applicant whom the kind suits",
             )
         })?;
-        Ok((kind, kind.request(&told.values, &Filling { applicant, ..filling })))
+        Ok((kind, kind.request(&input.values, &FillContext { applicant, ..filling })))
     }
 }
 
@@ -146,7 +146,7 @@ async fn propose(
     message: v1::ProposeRequestsRequest,
 ) -> Result<v1::ProposeRequestsResponse, Failure> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let (case, world, english) = (&read.value, backend.query.world(), english(&context));
     let meta = backend.read_meta_at(read.applied_index);
@@ -163,17 +163,17 @@ async fn propose(
             label: sheets::document_name(&world.catalogue, case, one),
         })
         .collect();
-    let stands = |one: &&Exchange| match &one.state {
+    let is_open_or_answered = |one: &&Exchange| match &one.state {
         ExchangeState::Closed { outcome, .. } => outcome.is_answered(),
         _ => case.requests().any(|request| request.number == one.number && request.answered_ms.is_none()),
     };
     let mut earlier = Vec::new();
-    for one in case.desk_requests().filter(stands) {
+    for one in case.desk_requests().filter(is_open_or_answered) {
         earlier.push((one, backend.sent_fields(one)?.unwrap_or_default()));
     }
     let offers = filling.offers();
     let proposals = offers.iter().map(|offer| {
-        let (kind, filling) = (offer.kind, Filling { applicant: offer.applicant, ..filling });
+        let (kind, filling) = (offer.kind, FillContext { applicant: offer.applicant, ..filling });
         let values = kind.filled(&filling);
         // With several applicants, a request belongs to the one whose details it contains.
         let theirs = |sent: &kinds::Request| {
@@ -181,8 +181,8 @@ async fn propose(
             let mut own = kind.fields.iter().filter(|field| field.fill.starts_with("applicant."));
             own.all(|field| values.get(&field.name).is_none_or(|value| sent.get(&field.name) == Some(value)))
         };
-        let alone = offers.iter().filter(|other| other.kind.code == kind.code).count() == 1;
-        let last = earlier.iter().rfind(|(one, sent)| one.kind == kind.code && (alone || theirs(sent)));
+        let only_offer = offers.iter().filter(|other| other.kind.code == kind.code).count() == 1;
+        let last = earlier.iter().rfind(|(one, sent)| one.kind == kind.code && (only_offer || theirs(sent)));
         v1::RequestProposal {
             kind: Some(convert::kind(offer.module, kind, &documents, english)),
             applicant: u32::try_from(offer.applicant + 1).unwrap_or_default(),
@@ -197,11 +197,11 @@ async fn propose(
             values,
         }
     });
-    let by_hand = kinds::ungiven(case, &world.catalogue, &offers).into_iter();
+    let by_hand = kinds::not_offered(case, &world.catalogue, &offers).into_iter();
     Ok(v1::ProposeRequestsResponse {
         meta,
         proposals: proposals.collect(),
-        by_hand: by_hand.map(|paper| paper.name.of(english).to_owned()).collect(),
+        by_hand: by_hand.map(|document| document.name.of(english).to_owned()).collect(),
     })
 }
 
@@ -211,23 +211,23 @@ async fn check(
     message: v1::CheckRequestRequest,
 ) -> Result<v1::CheckRequestResponse, Failure> {
     let id = case_ref(&message.case_id)?.id;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &id)?;
     let (world, english) = (backend.query.world(), english(&context));
     let snils = backend.own_snils(&context)?;
     let filling = filling((&context, &snils), (&id, &read.value), &world.catalogue, &world.directory);
-    let mut answer =
+    let mut response =
         v1::CheckRequestResponse { meta: backend.read_meta_at(read.applied_index), ..Default::default() };
     match backend.kind_request(filling, &message.request.unwrap_or_default())? {
-        (kind, Ok(fields)) => answer.fields = convert::told(kind, &fields, english),
-        (_, Err(Faults(faults))) => {
+        (kind, Ok(fields)) => response.fields = convert::field_rows(kind, &fields, english),
+        (_, Err(FieldErrors(faults))) => {
             for (name, _, fault) in faults {
-                let words = if english { format!("expected {}", fault.en) } else { fault.ru };
-                answer.faults.entry(name).or_insert(words);
+                let text = if english { format!("expected {}", fault.en) } else { fault.ru };
+                response.faults.entry(name).or_insert(text);
             }
         }
     }
-    Ok(answer)
+    Ok(response)
 }
 
 async fn ask(
@@ -242,15 +242,15 @@ async fn ask(
             refuse(CALL_TOO_LARGE).with("items", format!("at most {REQUESTS_MAX}")),
         ));
     }
-    backend.needs_level(&context, level::STATE).await?;
-    backend.read_point(&context, None).await?;
+    backend.require_level(&context, level::STATE).await?;
+    backend.read_barrier(&context, None).await?;
     let (case, world) = (backend.readable_case(&context, &target.id)?.value, backend.query.world());
     let snils = backend.own_snils(&context)?;
     let filling = filling((&context, &snils), (&target.id, &case), &world.catalogue, &world.directory);
-    let order = if message.sequential { AskOrder::Sequential } else { AskOrder::Parallel };
-    let mut all = KindsAsk { kinds: Vec::new(), bodies: Vec::new(), order };
-    for told in &message.requests {
-        let (kind, fields) = backend.kind_request(filling, told)?;
+    let order = if message.sequential { SendOrder::Sequential } else { SendOrder::Parallel };
+    let mut all = KindsRequest { kinds: Vec::new(), bodies: Vec::new(), order };
+    for input in &message.requests {
+        let (kind, fields) = backend.kind_request(filling, input)?;
         let named = |refusal: Refusal| Failure::Refused(refusal.with("request.kind", kind.code.clone()));
         let fields = fields.map_err(|faults| named(faults.refusal()))?;
         let body = kind.body(&fields);
@@ -261,10 +261,10 @@ async fn ask(
     let id = target.id.clone();
     let (reply, meta) =
         backend.command_to::<Case>(&context, request, target, Command::AskKinds(Box::new(all))).await?;
-    let Reply::Asked { asking, state } = reply else { return Err(wrong_reply()) };
-    backend.wait_for_own(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
-    let case = backend.query.case(&id).map_err(|error| backend.unreadable(error))?;
-    let made = case.iter().flat_map(|case| case.value.askings()).find(|one| one.number == asking);
+    let Reply::Asked { asking, state } = reply else { return Err(unexpected_reply()) };
+    backend.wait_for_commit(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
+    let case = backend.query.case(&id).map_err(|error| backend.storage_failure(error))?;
+    let made = case.iter().flat_map(|case| case.value.request_groups()).find(|one| one.number == asking);
     let requests = made.map(|one| one.requests.clone()).unwrap_or_default();
     Ok(v1::AskKindsResponse { meta, asking, requests, state: state.name().to_owned() })
 }
@@ -274,7 +274,7 @@ async fn kinds(
     context: CallContext,
     message: v1::ListDataKindsRequest,
 ) -> Result<v1::ListDataKindsResponse, Failure> {
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let (meta, world) = (backend.read_meta(), backend.query.world());
     let kinds = world
         .catalogue

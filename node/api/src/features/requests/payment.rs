@@ -34,7 +34,7 @@ const BUDGET: [(&str, &str); 5] = [
 ];
 
 /// A charge as GIS GMP reported it at the time `at_ms`.
-struct Told {
+struct ReportedCharge {
     charge: Charge,
     at_ms: i64,
     test: bool,
@@ -49,7 +49,7 @@ impl Backend {
         case: &Case,
         number: u32,
         uin: &str,
-    ) -> Result<Told, Failure> {
+    ) -> Result<ReportedCharge, Failure> {
         let first = case.desk_requests().find(|one| one.number == number).ok_or_else(|| unknown(number))?;
         let (mut history, mut named) = (ChargeHistory::default(), false);
         let (mut known_at_ms, mut test) = (0, false);
@@ -74,7 +74,7 @@ impl Backend {
         })?;
         let payee = &charge.payee;
         balance.expect_payable(&payee.name, &payee.account, &payee.bik).map_err(Failure::Refused)?;
-        Ok(Told { charge: Charge { to_pay: balance.to_pay, ..charge }, at_ms: known_at_ms, test })
+        Ok(ReportedCharge { charge: Charge { to_pay: balance.to_pay, ..charge }, at_ms: known_at_ms, test })
     }
 }
 
@@ -109,11 +109,12 @@ pub(crate) async fn print(
     message: v1::PrintPaymentDocumentRequest,
 ) -> Result<v1::PrintPaymentDocumentResponse, Failure> {
     let target = case_ref(&message.case_id)?;
-    backend.read_point(&context, None).await?;
+    backend.read_barrier(&context, None).await?;
     let case = backend.readable_case(&context, &target.id)?.value;
     backend.expect_officer(&context, &case)?;
     let uin = typed::separated(&message.uin).replace([' ', '-'], "");
-    let Told { charge, at_ms, test } = backend.charge_due(&context, &case, message.number, &uin).await?;
+    let ReportedCharge { charge, at_ms, test } =
+        backend.charge_due(&context, &case, message.number, &uin).await?;
     let (office, world) = (&case.head().office, backend.query.world());
     let filled = sheets::case(&case, &world.catalogue, &world.directory);
     let (code, payee) = (code(&charge), charge.payee);

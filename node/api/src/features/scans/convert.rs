@@ -3,15 +3,15 @@
 use crate::{
     failure::{Failure, Language},
     features::{
-        cases::history::{EventText, told},
-        signatures::convert::{check, check_words},
+        cases::history::{EventText, event_text},
+        signatures::convert::{check, describe_check},
     },
     wire::{Converted, actor, timestamp},
 };
 use okno_domain::{
     case::{
         Case,
-        scans::{Done, Scan, Signature},
+        scans::{ChangeKind, Scan, Signature},
     },
     file::{FileId, FileRef},
 };
@@ -69,11 +69,11 @@ pub fn scan(case: &Case, scan: &Scan, language: Language) -> v1::Scan {
         document: scan.document,
         revision: scan.revision,
         files: scan.files.iter().map(file_ref).collect(),
-        pages: scan.shown().map(page).collect(),
+        pages: scan.displayed().map(page).collect(),
         whole: scan.whole().map(file_ref),
         signatures: scan.signatures.iter().map(|one| signature(one, language)).collect(),
         certified: scan.certified.as_ref().map(|one| signature(one, language)),
-        fixed: case.is_fixed(scan) || !case.state().takes_documents(),
+        fixed: case.is_frozen(scan) || !case.state().takes_documents(),
         changed_by: actor(&scan.changed.by, &scan.changed.workstation, &scan.changed.window),
         changed_at: timestamp(scan.changed.at_ms),
     }
@@ -81,40 +81,40 @@ pub fn scan(case: &Case, scan: &Scan, language: Language) -> v1::Scan {
 
 /// Describes a change of a scan for the case's history. The details include the file digests, so that a third
 /// party can verify which content was meant.
-pub(crate) fn tell(what: Done, scan: &Scan, language: Language) -> EventText {
+pub(crate) fn describe(what: ChangeKind, scan: &Scan, language: Language) -> EventText {
     let (number, pages) = (scan.document, scan.pages.len());
     let signature = match what {
-        Done::Pages | Done::Composed | Done::Checked => None,
-        Done::Signed => scan.signatures.last(),
-        Done::Certified => scan.certified.as_ref(),
+        ChangeKind::Pages | ChangeKind::Composed | ChangeKind::Checked => None,
+        ChangeKind::Signed => scan.signatures.last(),
+        ChangeKind::Certified => scan.certified.as_ref(),
     };
-    let told_of = signature
+    let signatures = signature
         .into_iter()
-        .chain(scan.signatures.iter().chain(&scan.certified).filter(|_| what == Done::Checked));
-    let (found_ru, found_en): (Vec<_>, Vec<_>) = told_of.map(|one| check_words(&one.check)).unzip();
+        .chain(scan.signatures.iter().chain(&scan.certified).filter(|_| what == ChangeKind::Checked));
+    let (found_ru, found_en): (Vec<_>, Vec<_>) = signatures.map(|one| describe_check(&one.check)).unzip();
     let (found_ru, found_en) = (found_ru.join("; "), found_en.join("; "));
     let (kind, russian, english) = match what {
-        Done::Checked => (
+        ChangeKind::Checked => (
             "signature_checked",
             format!("Повторная проверка документа № {number}: {found_ru}"),
             format!("document {number} checked again: {found_en}"),
         ),
-        Done::Pages => (
+        ChangeKind::Pages => (
             "scanned",
             format!("Скан документа № {number}: страниц — {pages}"),
             format!("scan of document {number}: {pages} pages"),
         ),
-        Done::Composed => (
+        ChangeKind::Composed => (
             "scan_composed",
             format!("Страницы документа № {number} собраны в один файл"),
             format!("the pages of document {number} are one file"),
         ),
-        Done::Signed => (
+        ChangeKind::Signed => (
             "signature_attached",
             format!("К документу № {number} приложена подпись ({found_ru})"),
             format!("a signature lies beside document {number} ({found_en})"),
         ),
-        Done::Certified => (
+        ChangeKind::Certified => (
             "scan_certified",
             format!("Скан документа № {number} соответствует бумаге ({found_ru})"),
             format!("the scan of document {number} matches the paper ({found_en})"),
@@ -127,5 +127,5 @@ pub(crate) fn tell(what: Done, scan: &Scan, language: Language) -> EventText {
         ("whole", scan.whole().map(|file| file.id.to_string()).unwrap_or_default()),
         ("signature", signature.map(|signature| signature.file.id.to_string()).unwrap_or_default()),
     ];
-    told(kind, language, russian, english, details)
+    event_text(kind, language, russian, english, details)
 }

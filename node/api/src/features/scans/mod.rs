@@ -6,11 +6,11 @@ pub mod pictures;
 
 use self::convert::{file_id, file_ref, turn_from};
 use crate::{
-    backend::{Backend, WriteRequest, wrong_reply},
+    backend::{Backend, WriteRequest, unexpected_reply},
     failure::Failure,
     features::{
         cases::{case_ref, case_unknown},
-        signatures::signer::{Against, Checked},
+        signatures::signer::{Expected, SignedContent},
     },
     middleware::CallContext,
     node_backend::NodeBackend,
@@ -19,7 +19,7 @@ use crate::{
 use okno_domain::{
     case::{
         Case, Command, Reply,
-        scans::{Act, Change, Check, FILES_MAX, PAGES_MAX, Scan},
+        scans::{Action, Change, Check, FILES_MAX, PAGES_MAX, Scan},
     },
     entity::EntityRef,
     file::{FileId, FileRef},
@@ -29,30 +29,30 @@ use okno_proto::v1::{self};
 use std::sync::Arc;
 
 /// The document that a call changes, and the revision of its scan that the caller saw.
-struct Place {
+struct ScanTarget {
     case: EntityRef,
     document: u32,
     revision: Option<u32>,
 }
 
-impl Place {
+impl ScanTarget {
     fn of(case_id: &str, document: u32) -> Result<Self, Failure> {
         Ok(Self { case: case_ref(case_id)?, document, revision: None })
     }
 }
 
 /// Refuses an overlong list before any of its items is looked up.
-fn at_most(field: &str, count: usize, most: usize) -> Result<(), Failure> {
-    if count > most {
+fn at_most(field: &str, count: usize, limit: usize) -> Result<(), Failure> {
+    if count > limit {
         return Err(Failure::Refused(
-            refuse(CASE_LIMIT).with(field, format!("at most {most} in a document")),
+            refuse(CASE_LIMIT).with(field, format!("at most {limit} in a document")),
         ));
     }
     Ok(())
 }
 
 impl Backend {
-    async fn files_named(
+    async fn resolve_files(
         self: &Arc<Self>,
         context: &CallContext,
         files: &[v1::NamedFile],
@@ -60,18 +60,18 @@ impl Backend {
         at_most("files", files.len(), FILES_MAX)?;
         let mut named = Vec::with_capacity(files.len());
         for file in files {
-            named.push(self.file_named(context, &file.id, &file.name).await?);
+            named.push(self.resolve_file(context, &file.id, &file.name).await?);
         }
         Ok(named)
     }
 
-    pub(crate) async fn signature_named(
+    pub(crate) async fn resolve_signature(
         self: &Arc<Self>,
         context: &CallContext,
         file: Option<&v1::NamedFile>,
     ) -> Result<FileRef, Failure> {
         let file = file.ok_or_else(|| Failure::field("signature", "обязательное поле", "required"))?;
-        self.file_named(context, &file.id, &file.name).await
+        self.resolve_file(context, &file.id, &file.name).await
     }
 
     /// Applies a change to a scan, and returns the new revision.
@@ -79,33 +79,34 @@ impl Backend {
         &self,
         context: &CallContext,
         request: WriteRequest,
-        place: Place,
-        act: Act,
+        target: ScanTarget,
+        act: Action,
     ) -> Result<(u32, Option<v1::WriteMeta>), Failure> {
-        self.change_checked(context, request, place, act, Check::Unchecked).await
+        self.change_checked(context, request, target, act, Check::Unchecked).await
     }
 
     /// Verifies a signature and attaches it to the file that it signs. If `certifies` is set, the signature
     /// must be the caller's own.
-    async fn bring_signature(
+    async fn submit_signature(
         self: &Arc<Self>,
         context: &CallContext,
         request: WriteRequest,
-        place: Place,
+        target: ScanTarget,
         (signs, signature): (FileId, Option<&v1::NamedFile>),
         certifies: bool,
     ) -> Result<(Option<v1::WriteMeta>, i32), Failure> {
-        let signature = self.signature_named(context, signature).await?;
+        let signature = self.resolve_signature(context, signature).await?;
         let officer = certifies.then_some(request.principal.id.as_str());
-        let against = Against { content: Checked::File(signs), officer, at_ms: None };
-        let check = match self.check_brought(context, &signature, against).await {
+        let against = Expected { content: SignedContent::File(signs), officer, at_ms: None };
+        let check = match self.check_submitted(context, &signature, against).await {
             // The case decides whether the file belongs to this document.
             Err(failure) if failure.reason() == "FILE_UNKNOWN" => Check::Unchecked,
             other => other?,
         };
         let (found, _) = crate::features::signatures::convert::check(&check, context.language);
-        let act = if certifies { Act::Certify { signs, signature } } else { Act::Sign { signs, signature } };
-        let (_, meta) = self.change_checked(context, request, place, act, check).await?;
+        let act =
+            if certifies { Action::Certify { signs, signature } } else { Action::Sign { signs, signature } };
+        let (_, meta) = self.change_checked(context, request, target, act, check).await?;
         Ok((meta, found.into()))
     }
 
@@ -113,28 +114,32 @@ impl Backend {
         &self,
         context: &CallContext,
         request: WriteRequest,
-        Place { case, document, revision }: Place,
-        act: Act,
+        ScanTarget { case, document, revision }: ScanTarget,
+        act: Action,
         check: Check,
     ) -> Result<(u32, Option<v1::WriteMeta>), Failure> {
         let case_bytes_max = self.files.settings.case_bytes_max.as_u64();
         let command = Command::Scan(Box::new(Change { document, revision, case_bytes_max, act, check }));
         match self.command_to::<Case>(context, request, case, command).await? {
             (Reply::Scanned { revision }, meta) => Ok((revision, meta)),
-            _ => Err(wrong_reply()),
+            _ => Err(unexpected_reply()),
         }
     }
 
     /// Returns a document's current scan and the office of its case.
-    async fn scan_now(&self, context: &CallContext, place: &Place) -> Result<(Scan, String), Failure> {
-        self.read_point(context, None).await?;
+    async fn current_scan(
+        &self,
+        context: &CallContext,
+        target: &ScanTarget,
+    ) -> Result<(Scan, String), Failure> {
+        self.read_barrier(context, None).await?;
         let scope = self.scope(context)?;
-        let case = self.query.case(&place.case.id).map_err(|error| self.unreadable(error))?;
+        let case = self.query.case(&target.case.id).map_err(|error| self.storage_failure(error))?;
         let case = case.ok_or_else(case_unknown)?.value;
         let office = case.head().office.clone();
         self.check_scope(context, &scope, &office)?;
-        let missing = || Failure::Refused(refuse(SCAN_MISSING).with("document", place.document.to_string()));
-        Ok((case.scan(place.document).ok_or_else(missing)?.clone(), office))
+        let missing = || Failure::Refused(refuse(SCAN_MISSING).with("document", target.document.to_string()));
+        Ok((case.scan(target.document).ok_or_else(missing)?.clone(), office))
     }
 
     async fn compose(
@@ -172,12 +177,12 @@ async fn add_scan(
     mut message: v1::AddScanRequest,
 ) -> Result<v1::AddScanResponse, Failure> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let place = Place::of(&message.case_id, message.document)?;
+    let target = ScanTarget::of(&message.case_id, message.document)?;
     if message.files.is_empty() {
         return Err(Failure::field("files", "обязательное поле", "required"));
     }
-    let act = Act::Add(backend.files_named(&context, &message.files).await?);
-    let (revision, meta) = backend.change_scan(&context, request, place, act).await?;
+    let act = Action::Add(backend.resolve_files(&context, &message.files).await?);
+    let (revision, meta) = backend.change_scan(&context, request, target, act).await?;
     Ok(v1::AddScanResponse { meta, revision })
 }
 
@@ -188,19 +193,19 @@ async fn arrange_scan(
 ) -> Result<v1::ArrangeScanResponse, Failure> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let revision = Some(message.revision).filter(|revision| *revision != 0);
-    let place = Place { revision, ..Place::of(&message.case_id, message.document)? };
+    let target = ScanTarget { revision, ..ScanTarget::of(&message.case_id, message.document)? };
     at_most("pages", message.pages.len(), PAGES_MAX)?;
     at_most("without", message.without.len(), FILES_MAX)?;
     let page = |(at, page): (usize, &v1::ScanPage)| {
         let file = file_id(&format!("pages[{at}].file"), &page.file)?;
         Ok((file, page.page, turn_from(&format!("pages[{at}].turn"), page.turn)?))
     };
-    let act = Act::Arrange {
+    let act = Action::Arrange {
         pages: message.pages.iter().enumerate().map(page).collect::<Result<_, Failure>>()?,
         without: message.without.iter().map(|id| file_id("without", id)).collect::<Result<_, _>>()?,
-        more: backend.files_named(&context, &message.more).await?,
+        more: backend.resolve_files(&context, &message.more).await?,
     };
-    let (revision, meta) = backend.change_scan(&context, request, place, act).await?;
+    let (revision, meta) = backend.change_scan(&context, request, target, act).await?;
     Ok(v1::ArrangeScanResponse { meta, revision })
 }
 
@@ -210,14 +215,14 @@ async fn compose_scan(
     mut message: v1::ComposeScanRequest,
 ) -> Result<v1::ComposeScanResponse, Failure> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let place = Place::of(&message.case_id, message.document)?;
-    let (scan, office) = backend.scan_now(&context, &place).await?;
-    let act = Act::Composed(backend.compose(&context, &scan, &office).await?);
-    let seen = Place { case: place.case.clone(), revision: Some(scan.revision), ..place };
+    let target = ScanTarget::of(&message.case_id, message.document)?;
+    let (scan, office) = backend.current_scan(&context, &target).await?;
+    let act = Action::Composed(backend.compose(&context, &scan, &office).await?);
+    let seen = ScanTarget { case: target.case.clone(), revision: Some(scan.revision), ..target };
     let (revision, meta) = backend.change_scan(&context, request, seen, act).await?;
     // Read the result back, because another caller's composition may have won, and the reply may be a cached
     // one.
-    let (scan, _) = backend.scan_now(&context, &place).await?;
+    let (scan, _) = backend.current_scan(&context, &target).await?;
     let whole = scan.whole().filter(|_| scan.revision == revision);
     let changed = || Failure::Refused(refuse(SCAN_CHANGED).with("revision", scan.revision.to_string()));
     Ok(v1::ComposeScanResponse { meta, whole: Some(file_ref(whole.ok_or_else(changed)?)) })
@@ -229,10 +234,11 @@ async fn attach_signature(
     mut message: v1::AttachSignatureRequest,
 ) -> Result<v1::AttachSignatureResponse, Failure> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let place = Place::of(&message.case_id, message.document)?;
+    let target = ScanTarget::of(&message.case_id, message.document)?;
     let signs = file_id("signs", &message.signs)?;
-    let (meta, check) =
-        backend.bring_signature(&context, request, place, (signs, message.signature.as_ref()), false).await?;
+    let (meta, check) = backend
+        .submit_signature(&context, request, target, (signs, message.signature.as_ref()), false)
+        .await?;
     Ok(v1::AttachSignatureResponse { meta, check })
 }
 
@@ -242,10 +248,11 @@ async fn certify_scan(
     mut message: v1::CertifyScanRequest,
 ) -> Result<v1::CertifyScanResponse, Failure> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
-    let place = Place::of(&message.case_id, message.document)?;
+    let target = ScanTarget::of(&message.case_id, message.document)?;
     let signs = file_id("signs", &message.signs)?;
-    let (meta, check) =
-        backend.bring_signature(&context, request, place, (signs, message.signature.as_ref()), true).await?;
+    let (meta, check) = backend
+        .submit_signature(&context, request, target, (signs, message.signature.as_ref()), true)
+        .await?;
     Ok(v1::CertifyScanResponse { meta, check })
 }
 
@@ -255,7 +262,7 @@ async fn list_scans(
     message: v1::ListScansRequest,
 ) -> Result<v1::ListScansResponse, Failure> {
     let target = case_ref(&message.case_id)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let case = backend.readable_case(&context, &target.id)?;
     Ok(v1::ListScansResponse {
         meta: backend.read_meta_at(case.applied_index),

@@ -30,14 +30,14 @@ const RUNNING_MAX: usize = 2;
 const OPEN_MAX: usize = 64;
 /// The maximum number and total size of cached results. Browsers may not cache the images, and request them
 /// again after every page rotation.
-const KEPT_MAX: usize = 512;
-const KEPT_BYTES_MAX: usize = 3 << 20;
+const CACHED_MAX: usize = 512;
+const CACHED_BYTES_MAX: usize = 3 << 20;
 /// How long a result is cached. A composed document waits this long for the caller to record it, which is
 /// well within its file's retention period.
-const KEPT_FOR: Duration = Duration::from_secs(900);
+const CACHE_TTL: Duration = Duration::from_secs(900);
 /// The deadline of a job. It covers the wait for a slot, the worker's time limit, and replication to a
 /// quorum.
-const JOB_WITHIN: Duration = Duration::from_secs(300);
+const JOB_TIMEOUT: Duration = Duration::from_secs(300);
 
 type Job<T> = Shared<BoxFuture<'static, Result<T, Failure>>>;
 
@@ -54,21 +54,21 @@ impl<K: PartialEq, T: Clone + Send + Sync + 'static> Jobs<K, T> {
         work: impl Future<Output = Result<T, Failure>> + Send + 'static,
     ) -> Result<Job<T>, Failure> {
         let mut jobs = self.0.lock();
-        let (mut open, mut kept, mut bytes) = (0, 0, 0);
-        for place in (0..jobs.len()).rev() {
-            let stays = match jobs[place].1.peek().map(|result| result.as_ref().ok().map(&weight)) {
+        let (mut open, mut cached, mut bytes) = (0, 0, 0);
+        for slot in (0..jobs.len()).rev() {
+            let stays = match jobs[slot].1.peek().map(|result| result.as_ref().ok().map(&weight)) {
                 None => {
                     open += 1;
                     true
                 }
                 Some(None) => false,
                 Some(Some(weight)) => {
-                    (kept, bytes) = (kept + 1, bytes + weight);
-                    kept <= KEPT_MAX && bytes <= KEPT_BYTES_MAX && jobs[place].2.elapsed() < KEPT_FOR
+                    (cached, bytes) = (cached + 1, bytes + weight);
+                    cached <= CACHED_MAX && bytes <= CACHED_BYTES_MAX && jobs[slot].2.elapsed() < CACHE_TTL
                 }
             };
             if !stays {
-                jobs.remove(place);
+                jobs.remove(slot);
             }
         }
         if let Some((_, job, _)) = jobs.iter().find(|(known, ..)| *known == key) {
@@ -88,13 +88,13 @@ impl<K: PartialEq, T: Clone + Send + Sync + 'static> Jobs<K, T> {
 type Composition = (String, String, Vec<(FileId, u32, u8)>);
 
 /// Runs and caches this node's page rendering and PDF composition jobs.
-pub struct Easel {
+pub struct PageRenderer {
     running: Arc<Semaphore>,
     pictures: Jobs<(FileId, u32, u8, Size), Bytes>,
     documents: Jobs<Composition, FileRef>,
 }
 
-impl Default for Easel {
+impl Default for PageRenderer {
     fn default() -> Self {
         Self {
             running: Arc::new(Semaphore::new(RUNNING_MAX)),
@@ -104,12 +104,12 @@ impl Default for Easel {
     }
 }
 
-impl Easel {
+impl PageRenderer {
     /// Waits for a job slot without occupying a thread. Gives up after a minute, when no caller is waiting
     /// any more.
-    async fn place(&self) -> Result<OwnedSemaphorePermit, Failure> {
-        let place = tokio::time::timeout(Duration::from_secs(60), self.running.clone().acquire_owned()).await;
-        place.ok().and_then(Result::ok).ok_or_else(|| scan_failure(okno_scans::Error::Busy))
+    async fn slot(&self) -> Result<OwnedSemaphorePermit, Failure> {
+        let slot = tokio::time::timeout(Duration::from_secs(60), self.running.clone().acquire_owned()).await;
+        slot.ok().and_then(Result::ok).ok_or_else(|| scan_failure(okno_scans::Error::Busy))
     }
 }
 
@@ -125,19 +125,19 @@ impl Backend {
     ) -> Result<FileRef, Failure> {
         let (mut ids, mut order) = (Vec::new(), Vec::new());
         for (file, number, turn) in pages {
-            let place = ids.iter().position(|id| *id == file.id).unwrap_or(ids.len());
-            if place == ids.len() {
+            let slot = ids.iter().position(|id| *id == file.id).unwrap_or(ids.len());
+            if slot == ids.len() {
                 ids.push(file.id);
                 self.file_readable(context, file.id).await?;
             }
-            order.push(Page { file: place, number: *number, turn: *turn });
+            order.push(Page { file: slot, number: *number, turn: *turn });
         }
-        let asked = pages.iter().map(|(file, number, turn)| (file.id, *number, *turn)).collect();
+        let page_keys = pages.iter().map(|(file, number, turn)| (file.id, *number, *turn)).collect();
         let (backend, context, office, name) =
-            (self.clone(), patient(context), office.to_owned(), name.to_owned());
-        let key = (office.clone(), name.clone(), asked);
+            (self.clone(), job_context(context), office.to_owned(), name.to_owned());
+        let key = (office.clone(), name.clone(), page_keys);
         let work = async move {
-            let _place = backend.easel.place().await?;
+            let _place = backend.page_renderer.slot().await?;
             let mut readers = Vec::new();
             for id in ids {
                 readers.push(backend.read_file(&context, id).await?.1);
@@ -146,9 +146,9 @@ impl Backend {
             let write = move |mut output: &mut dyn std::io::Write| {
                 worker.compose(readers.into_iter().map(Ok), &order, &mut output).map_err(scan_failure)
             };
-            backend.keep_file_from(&context, &office, &name, Media::Pdf, count, write).await
+            backend.store_file_from(&context, &office, &name, Media::Pdf, count, write).await
         };
-        self.easel
+        self.page_renderer
             .documents
             .join(key, |file| file.pages as usize * size_of::<(FileId, u32, u8)>(), work)?
             .await
@@ -156,9 +156,9 @@ impl Backend {
 }
 
 /// Returns the caller's context with a later deadline, for a job that outlives the call.
-fn patient(context: &CallContext) -> CallContext {
+fn job_context(context: &CallContext) -> CallContext {
     let mut context = context.clone();
-    context.deadline = Instant::now() + JOB_WITHIN;
+    context.deadline = Instant::now() + JOB_TIMEOUT;
     context
 }
 
@@ -178,7 +178,7 @@ async fn get_picture(
     if !matches!(message.turn, 0 | 90 | 180 | 270) {
         return Err(Failure::field("turn", "ожидается 0, 90, 180 или 270", "expected 0, 90, 180 or 270"));
     }
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     // This is the access check, so it is needed for cached images too.
     let file = backend.file_readable(&context, id).await?.file;
     if !(1..=file.pages).contains(&message.page) {
@@ -189,11 +189,12 @@ async fn get_picture(
     let (page, turn) = (message.page, (message.turn / 90) as u8);
     let (size, own) = (if message.full { Size::Full } else { Size::Small }, backend.clone());
     let work = async move {
-        let _place = own.easel.place().await?;
-        let (worker, (_, reader)) = (own.files.worker.clone(), own.read_file(&patient(&context), id).await?);
+        let _place = own.page_renderer.slot().await?;
+        let (worker, (_, reader)) =
+            (own.files.worker.clone(), own.read_file(&job_context(&context), id).await?);
         let drawn = own.files.blocking(move || worker.draw(reader, page, turn, size)).await?;
         drawn.map(Bytes::from).map_err(scan_failure)
     };
-    let job = backend.easel.pictures.join((id, page, turn, size), Bytes::len, work)?;
+    let job = backend.page_renderer.pictures.join((id, page, turn, size), Bytes::len, work)?;
     Ok(v1::GetPictureResponse { jpeg: job.await?, meta: backend.read_meta() })
 }

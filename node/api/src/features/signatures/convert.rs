@@ -6,7 +6,7 @@ use crate::{
     features::{
         cases::{
             convert::step_note,
-            history::{EventText, told},
+            history::{EventText, event_text},
         },
         forms::sheets,
         scans::convert::file_ref,
@@ -57,7 +57,7 @@ pub fn check(check: &Check, language: Language) -> (v1::SignatureCheck, Option<v
             (v1::SignatureCheck::Valid, Some(finding))
         }
         Check::Invalid(fault) => {
-            let (name, russian, english) = fault.words();
+            let (name, russian, english) = fault.labels();
             let (fault, why) = (name.to_owned(), language.pick(russian, english).to_owned());
             (v1::SignatureCheck::Invalid, Some(v1::SignatureFinding { fault, why, ..Default::default() }))
         }
@@ -65,23 +65,23 @@ pub fn check(check: &Check, language: Language) -> (v1::SignatureCheck, Option<v
 }
 
 /// Describes the result of a signature check, in Russian and English.
-pub(crate) fn check_words(check: &Check) -> (String, String) {
+pub(crate) fn describe_check(check: &Check) -> (String, String) {
     match check {
         Check::Unchecked => ("подпись не проверена".to_owned(), "signature unchecked".to_owned()),
         Check::Valid(holder) => {
             (format!("подпись верна: {}", holder.name), format!("signature good: {}", holder.name))
         }
         Check::Invalid(fault) => {
-            (format!("подпись неверна: {}", fault.words().1), format!("signature bad: {}", fault.words().2))
+            (format!("подпись неверна: {}", fault.labels().1), format!("signature bad: {}", fault.labels().2))
         }
     }
 }
 
 /// Describes a signing or a repeated check for the case's history. The details include the file digests, so
 /// that a third party can verify which content was meant.
-pub(crate) fn tell(signed: &Signed, again: bool, language: Language) -> EventText {
+pub(crate) fn describe(signed: &Signed, again: bool, language: Language) -> EventText {
     let Signing { subject, content, signature, check } = &signed.signing;
-    let ((kind, number), (russian, english)) = (subject.parts(), check_words(check));
+    let ((kind, number), (russian, english)) = (subject.parts(), describe_check(check));
     let what = if matches!(subject, Subject::Request(_)) { "запроса" } else { "решения" };
     let (name, russian, english) = if again {
         (
@@ -96,7 +96,7 @@ pub(crate) fn tell(signed: &Signed, again: bool, language: Language) -> EventTex
             format!("{kind} {number} is signed ({english})"),
         )
     };
-    told(
+    event_text(
         name,
         language,
         russian,
@@ -109,7 +109,7 @@ pub(crate) fn tell(signed: &Signed, again: bool, language: Language) -> EventTex
     )
 }
 
-fn decided(step: &Step) -> (&'static str, &'static str) {
+fn decision_label(step: &Step) -> (&'static str, &'static str) {
     match step {
         Step::Accept | Step::AcceptFor(_) => ("Документы приняты", "Documents accepted"),
         Step::RefuseApplication { .. } => ("Отказано в приёме", "Application refused"),
@@ -128,7 +128,7 @@ fn decided(step: &Step) -> (&'static str, &'static str) {
 }
 
 /// A case with the catalogue and directory that resolve its codes to names.
-pub struct Named<'a> {
+pub struct NamedCase<'a> {
     pub case: &'a Case,
     pub catalogue: &'a Catalogue,
     pub directory: &'a Directory,
@@ -136,13 +136,12 @@ pub struct Named<'a> {
 
 /// A text of `label: value` lines. Line breaks and control characters are replaced, so that user input cannot
 /// forge a line.
-struct Text(String);
+struct StatementText(String);
 
-impl Text {
+impl StatementText {
     fn line(&mut self, label: &str, value: &str) {
-        let breaks = |sign: char| {
-            sign.is_control() || matches!(sign, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
-        };
+        let breaks =
+            |ch: char| ch.is_control() || matches!(ch, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
         let value = format!("{label}: {value}");
         self.0.push_str(value.replace(breaks, " ").trim_end());
         self.0.push_str("\r\n");
@@ -155,7 +154,7 @@ impl Text {
     }
 }
 
-impl Named<'_> {
+impl NamedCase<'_> {
     fn decision(&self, number: u32) -> Option<&StepRecord> {
         self.case.steps().find(|record| record.number == number && record.is_decision())
     }
@@ -171,10 +170,10 @@ impl Named<'_> {
         };
         let ((russian, english), about) = match subject {
             Subject::Decision(number) => {
-                let words = self.decision(number).map(|record| decided(&record.step));
+                let labels = self.decision(number).map(|record| decision_label(&record.step));
                 (
                     ("Решение", "Decision"),
-                    words.map(|(russian, english)| language.pick(russian, english).to_owned()),
+                    labels.map(|(russian, english)| language.pick(russian, english).to_owned()),
                 )
             }
             Subject::Request(number) => (
@@ -210,7 +209,7 @@ impl Named<'_> {
     pub fn statement(&self, subject: Subject, body: Option<&[u8]>) -> Option<String> {
         let (case, office, mut text) = (self.case, &self.case.head().office, self.heading());
         match subject {
-            Subject::Decision(number) => self.tell_decision(self.decision(number)?, &mut text),
+            Subject::Decision(number) => self.write_decision(self.decision(number)?, &mut text),
             Subject::Request(number) => {
                 let request = case.requests().find(|one| one.number == number)?;
                 text.line(&format!("Межведомственный запрос № {number}"), &request.subject);
@@ -251,10 +250,10 @@ impl Named<'_> {
         text.0
     }
 
-    fn heading(&self) -> Text {
+    fn heading(&self) -> StatementText {
         let (case, office) = (self.case, &self.case.head().office);
         let filled = sheets::case(case, self.catalogue, self.directory);
-        let mut text = Text(String::new());
+        let mut text = StatementText(String::new());
         text.line("Многофункциональный центр", &format!("{} ({office})", filled.office.name));
         text.line("Дело", format!("{} ({})", filled.number, case.id()).trim_start());
         text.line("Услуга", &format!("{} ({})", filled.service.name, filled.service.code));
@@ -263,9 +262,9 @@ impl Named<'_> {
         text
     }
 
-    fn tell_decision(&self, record: &StepRecord, text: &mut Text) {
+    fn write_decision(&self, record: &StepRecord, text: &mut StatementText) {
         let act = sheets::act(self.directory, &self.case.head().office, &record.stamp);
-        text.line(&format!("Решение № {}", record.number), decided(&record.step).0);
+        text.line(&format!("Решение № {}", record.number), decision_label(&record.step).0);
         text.unless_empty("Подробности", &step_note(&record.step));
         text.line("Дело после решения", record.to.text_ru());
         text.line("Кто решил", &format!("{} ({})", act.officer, record.stamp.by.id));

@@ -8,11 +8,11 @@ pub(crate) mod convert;
 pub mod signer;
 
 use self::{
-    convert::{Named, subject_from},
-    signer::{Against, Checked},
+    convert::{NamedCase, subject_from},
+    signer::{Expected, SignedContent},
 };
 use crate::{
-    backend::{Backend, WriteRequest, not_applied, wrong_reply},
+    backend::{Backend, WriteRequest, not_applied, unexpected_reply},
     failure::Failure,
     features::{cases::case_ref, requests::filling, scans::convert::file_id},
     middleware::CallContext,
@@ -24,10 +24,10 @@ use okno_client::state::{EXTRAS, Enclosure, Extras};
 use okno_domain::{
     case::{
         Case, Command, Reply,
-        kinds::KindsAsk,
-        signatures::{Check, Fault, Found, SignedAsk, Signing, Subject},
+        kinds::KindsRequest,
+        signatures::{Check, Fault, Recheck, SignedRequest, Signing, Subject},
     },
-    catalogue::AskOrder,
+    catalogue::SendOrder,
     directory::Role,
     entity::{EntityRef, Kind},
     exchange::sha256,
@@ -65,15 +65,16 @@ fn person_id(typed: &str) -> Result<String, Failure> {
 }
 
 impl Backend {
-    fn named<T>(&self, case: &Case, tell: impl FnOnce(Named<'_>) -> T) -> T {
+    fn with_names<T>(&self, case: &Case, format: impl FnOnce(NamedCase<'_>) -> T) -> T {
         let world = self.query.world();
-        tell(Named { case, catalogue: &world.catalogue, directory: &world.directory })
+        format(NamedCase { case, catalogue: &world.catalogue, directory: &world.directory })
     }
 
     fn statement(&self, case: &Case, subject: Subject) -> Result<String, Failure> {
         let exchange = case.exchanges().find(|exchange| subject == Subject::Request(exchange.number));
         let body = exchange.map(|exchange| self.body_bytes(&exchange.body)).transpose()?.flatten();
-        self.named(case, |named| named.statement(subject, body.as_deref())).ok_or_else(|| unknown(subject))
+        self.with_names(case, |with_names| with_names.statement(subject, body.as_deref()))
+            .ok_or_else(|| unknown(subject))
     }
 
     /// Builds a request as it would be sent, and its statement.
@@ -81,20 +82,25 @@ impl Backend {
         &self,
         context: &CallContext,
         case: &Case,
-        told: &v1::KindRequest,
-    ) -> Result<(KindsAsk, String), Failure> {
+        input: &v1::KindRequest,
+    ) -> Result<(KindsRequest, String), Failure> {
         let world = self.query.world();
         let snils = self.own_snils(context)?;
         let (kind, fields) = self.kind_request(
             filling((context, &snils), (case.id(), case), &world.catalogue, &world.directory),
-            told,
+            input,
         )?;
         let fields = fields.map_err(|faults| Failure::Refused(faults.refusal()))?;
         self.expect_not_open(case, (kind, &fields), None)?;
         let (rows, body) =
-            (crate::features::requests::convert::told(kind, &fields, false), kind.body(&fields));
-        let text = self.named(case, |named| named.unsent(kind, &rows, &body.body.0, &context.caller().id));
-        Ok((KindsAsk { kinds: vec![kind.code.clone()], bodies: vec![body], order: AskOrder::Parallel }, text))
+            (crate::features::requests::convert::field_rows(kind, &fields, false), kind.body(&fields));
+        let text = self.with_names(case, |with_names| {
+            with_names.unsent(kind, &rows, &body.body.0, &context.caller().id)
+        });
+        Ok((
+            KindsRequest { kinds: vec![kind.code.clone()], bodies: vec![body], order: SendOrder::Parallel },
+            text,
+        ))
     }
 
     /// Returns the caller's СНИЛС as entered by an administrator. It is empty if none was entered or the
@@ -129,7 +135,7 @@ async fn list(
     message: v1::ListSignaturesRequest,
 ) -> Result<v1::ListSignaturesResponse, Failure> {
     let target = case_ref(&message.case_id)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &target.id)?;
     let (case, language, me) = (&read.value, context.language, context.caller().id.to_string());
     let role = backend.role_of_caller(&context).filter(|role| matches!(role, Role::Officer | Role::Head));
@@ -139,10 +145,10 @@ async fn list(
             one.subject == subject && stamp.by.id == me && matches!(one.check, Check::Valid(_))
         })
     };
-    Ok(backend.named(case, |named| {
+    Ok(backend.with_names(case, |with_names| {
         let signable = |subject, at_ms, may: bool| v1::Signable {
             subject: convert::subject(subject),
-            title: named.title(subject, language),
+            title: with_names.title(subject, language),
             at: timestamp(at_ms),
             open: role.is_some() && may && !signed(subject),
             ..Default::default()
@@ -151,7 +157,7 @@ async fn list(
             let stamp = &record.stamp;
             v1::Signable {
                 by: actor(&stamp.by, &stamp.workstation, &stamp.window),
-                by_name: named.person(stamp),
+                by_name: with_names.person(stamp),
                 ..signable(
                     Subject::Decision(record.number),
                     stamp.at_ms,
@@ -165,10 +171,10 @@ async fn list(
             meta: backend.read_meta_at(read.applied_index),
             signatures: all
                 .iter()
-                .map(|(signing, stamp)| named.signature(signing, stamp, language))
+                .map(|(signing, stamp)| with_names.signature(signing, stamp, language))
                 .collect(),
             signable: decisions.chain(requests).collect(),
-            utc_offset_minutes: named
+            utc_offset_minutes: with_names
                 .directory
                 .office(&case.head().office)
                 .map_or(0, |office| office.utc_offset_minutes),
@@ -184,11 +190,11 @@ async fn sign(
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
     let signs = file_id("signs", &message.signs)?;
-    backend.needs_level(&context, level::STATE).await?;
-    backend.read_point(&context, None).await?;
+    backend.require_level(&context, level::STATE).await?;
+    backend.read_barrier(&context, None).await?;
     let case = backend.readable_case(&context, &target.id)?.value;
     backend.expect_officer(&context, &case)?;
-    let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
+    let signature = backend.resolve_signature(&context, message.signature.as_ref()).await?;
     // If an earlier attempt succeeded, reuse its result, whatever has changed since.
     let earlier = case.signatures().into_iter().find(|(one, stamp)| {
         (one.subject, one.content.id, one.signature.id, &stamp.by)
@@ -201,15 +207,15 @@ async fn sign(
             if sha256(text.as_bytes()) != signs.0 {
                 return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
             }
-            let against = Against {
-                content: Checked::Text(text.clone()),
+            let against = Expected {
+                content: SignedContent::Text(text.clone()),
                 officer: Some(&request.principal.id),
                 at_ms: None,
             };
-            let check = backend.check_brought(&context, &signature, against).await?;
-            check.expect_not_bad().map_err(Failure::Refused)?;
+            let check = backend.check_submitted(&context, &signature, against).await?;
+            check.expect_not_invalid().map_err(Failure::Refused)?;
             let content = backend
-                .keep_file(
+                .store_file(
                     &context,
                     &case.head().office,
                     &file_name(subject),
@@ -233,12 +239,12 @@ async fn statement(
     message: v1::GetStatementRequest,
 ) -> Result<v1::GetStatementResponse, Failure> {
     let target = case_ref(&message.case_id)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     let read = backend.readable_case(&context, &target.id)?;
     let case = &read.value;
     let (text, name, title) = match &message.unsent {
-        Some(told) => {
-            let (ask, text) = backend.unsent(&context, case, told)?;
+        Some(input) => {
+            let (ask, text) = backend.unsent(&context, case, input)?;
             (text, UNSENT_NAME.to_owned(), ask.bodies.into_iter().map(|body| body.subject).collect())
         }
         None => {
@@ -246,7 +252,7 @@ async fn statement(
             (
                 backend.statement(case, subject)?,
                 file_name(subject),
-                backend.named(case, |named| named.title(subject, context.language)),
+                backend.with_names(case, |with_names| with_names.title(subject, context.language)),
             )
         }
     };
@@ -255,7 +261,7 @@ async fn statement(
 }
 
 /// Returns a request body with one more attachment.
-fn enclosed(body: &[u8], enclosure: Enclosure) -> serde_json::Result<Vec<u8>> {
+fn with_attachment(body: &[u8], enclosure: Enclosure) -> serde_json::Result<Vec<u8>> {
     let mut fields: serde_json::Map<_, _> = serde_json::from_slice(body)?;
     let mut extras: Extras =
         fields.remove(EXTRAS).map(serde_json::from_value).transpose()?.unwrap_or_default();
@@ -271,11 +277,11 @@ async fn ask(
 ) -> Result<v1::AskSignedResponse, Failure> {
     let request = WriteRequest::of(&context, message.meta.take(), &message)?;
     let (target, signs) = (case_ref(&message.case_id)?, file_id("signs", &message.signs)?);
-    backend.needs_level(&context, level::STATE).await?;
-    backend.read_point(&context, None).await?;
+    backend.require_level(&context, level::STATE).await?;
+    backend.read_barrier(&context, None).await?;
     let case = backend.readable_case(&context, &target.id)?.value;
     backend.expect_officer(&context, &case)?;
-    let signature = backend.signature_named(&context, message.signature.as_ref()).await?;
+    let signature = backend.resolve_signature(&context, message.signature.as_ref()).await?;
     // One signature sends one request. If an earlier attempt succeeded, return its result, even if the signer
     // is now unavailable.
     let sent = |case: &Case| {
@@ -293,13 +299,16 @@ async fn ask(
     if sha256(text.as_bytes()) != signs.0 {
         return Err(Failure::Refused(refuse(STATEMENT_CHANGED)));
     }
-    let against =
-        Against { content: Checked::Text(text.clone()), officer: Some(&request.principal.id), at_ms: None };
+    let against = Expected {
+        content: SignedContent::Text(text.clone()),
+        officer: Some(&request.principal.id),
+        at_ms: None,
+    };
     let check = backend.check_signature(&context, &signature, against).await?;
-    check.expect_not_bad().map_err(Failure::Refused)?;
-    let Check::Valid(holder) = check else { return Err(wrong_reply()) };
+    check.expect_not_invalid().map_err(Failure::Refused)?;
+    let Check::Valid(holder) = check else { return Err(unexpected_reply()) };
     let content = backend
-        .keep_file(&context, &case.head().office, UNSENT_NAME, Media::Other, text.into_bytes())
+        .store_file(&context, &case.head().office, UNSENT_NAME, Media::Other, text.into_bytes())
         .await?;
     for body in &mut ask.bodies {
         let enclosure = Enclosure {
@@ -307,20 +316,20 @@ async fn ask(
             name: content.name.clone(),
             signature: signature.id.to_string(),
         };
-        body.body.0 = enclosed(&body.body.0, enclosure)
+        body.body.0 = with_attachment(&body.body.0, enclosure)
             .map_err(|error| Failure::Internal { detail: error.to_string() })?;
     }
-    let command = Command::AskSigned(Box::new(SignedAsk {
+    let command = Command::AskSigned(Box::new(SignedRequest {
         ask,
         content,
         signature: signature.clone(),
         holder: *holder,
     }));
     let (reply, meta) = backend.command_to::<Case>(&context, request, target.clone(), command).await?;
-    let Reply::Asked { asking, .. } = reply else { return Err(wrong_reply()) };
-    backend.wait_for_own(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
-    let after = backend.query.case(&target.id).map_err(|error| backend.unreadable(error))?;
-    let made = after.iter().flat_map(|case| case.value.askings()).find(|one| one.number == asking);
+    let Reply::Asked { asking, .. } = reply else { return Err(unexpected_reply()) };
+    backend.wait_for_commit(meta.as_ref().map_or(0, |meta| meta.applied_index)).await?;
+    let after = backend.query.case(&target.id).map_err(|error| backend.storage_failure(error))?;
+    let made = after.iter().flat_map(|case| case.value.request_groups()).find(|one| one.number == asking);
     Ok(v1::AskSignedResponse {
         meta,
         request: made.and_then(|one| one.requests.first().copied()).unwrap_or_default(),
@@ -335,8 +344,8 @@ async fn check(
     let (target, subject) = (case_ref(&message.case_id)?, subject_from(message.subject.as_ref())?);
     let (content, signature) =
         (file_id("content", &message.content)?, file_id("signature", &message.signature)?);
-    backend.needs_level(&context, level::STATE).await?;
-    backend.read_point(&context, None).await?;
+    backend.require_level(&context, level::STATE).await?;
+    backend.read_barrier(&context, None).await?;
     let case = backend.readable_case(&context, &target.id)?.value;
     let meant = |(one, _): &(Signing, _)| {
         (one.subject, one.content.id, one.signature.id) == (subject, content, signature)
@@ -348,17 +357,17 @@ async fn check(
         // since.
         let officer = (subject.is_officers() && !matches!(signing.check, Check::Valid(_)))
             .then_some(stamp.by.id.as_str());
-        let against = Against { content: Checked::File(content), officer, at_ms: Some(stamp.at_ms) };
+        let against = Expected { content: SignedContent::File(content), officer, at_ms: Some(stamp.at_ms) };
         let check = backend.check_signature(&context, &signing.signature, against).await?;
         if check == Check::Invalid(Fault::NoSignatory) {
             // A missing СНИЛС is not a fault of the signature, so fail the call without recording it.
-            check.expect_not_bad().map_err(Failure::Refused)?;
+            check.expect_not_invalid().map_err(Failure::Refused)?;
         }
         if check != signing.check {
-            let found = Found { subject, content, signature, stamp: stamp.clone(), check: check.clone() };
+            let found = Recheck { subject, content, signature, stamp: stamp.clone(), check: check.clone() };
             let command = AnyCommand::Case(Command::NoteCheck(Box::new(found)));
             let within = context.deadline.saturating_duration_since(Instant::now());
-            match backend.own_command(target.clone(), command, "", within).await {
+            match backend.internal_command(target.clone(), command, "", within).await {
                 CallResult::Done { .. } => {}
                 CallResult::Refused(refusal) => return Err(Failure::Refused(refusal)),
                 CallResult::NotApplied { reason, retry_after_ms } => {
@@ -370,7 +379,10 @@ async fn check(
         }
         signing.check = check;
         answer =
-            answer.or(Some(backend.named(&case, |named| named.signature(&signing, stamp, context.language))));
+            answer
+                .or(Some(backend.with_names(&case, |with_names| {
+                    with_names.signature(&signing, stamp, context.language)
+                })));
     }
     Ok(v1::CheckSignatureResponse {
         meta: backend.read_meta(),
@@ -409,9 +421,9 @@ async fn get_signatory(
     message: v1::GetSignatoryRequest,
 ) -> Result<v1::GetSignatoryResponse, Failure> {
     let (person, caller) = (person_id(&message.person_id)?, context.caller());
-    backend.read_point(&context, message.read.as_ref()).await?;
-    let keeps = matches!(backend.role_of_caller(&context), Some(Role::Administrator | Role::Auditor));
-    if caller.kind == Caller::Operator && !keeps && *caller.id != *person {
+    backend.read_barrier(&context, message.read.as_ref()).await?;
+    let privileged = matches!(backend.role_of_caller(&context), Some(Role::Administrator | Role::Auditor));
+    if caller.kind == Caller::Operator && !privileged && *caller.id != *person {
         return Err(backend.denied(&context));
     }
     context.audit.access_granted();

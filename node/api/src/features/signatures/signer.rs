@@ -1,7 +1,9 @@
 //! The node's client of its signer (`docs/operator/signer.md`). The node only has signatures verified, and
 //! holds no signing key.
 
-use crate::{backend::Backend, failure::Failure, features::files::store::Content, middleware::CallContext};
+use crate::{
+    backend::Backend, failure::Failure, features::files::store::RangeReader, middleware::CallContext,
+};
 use okno_domain::{
     case::signatures::{Check, Fault, Holder},
     entity::RefusalClass,
@@ -22,7 +24,7 @@ use tokio::io::AsyncWriteExt;
 const TEXT_MAX: usize = 200;
 /// The part of a call's deadline that verification leaves for the command, capped at half of the remaining
 /// time.
-const FOR_THE_COMMAND: Duration = Duration::from_secs(2);
+const COMMAND_RESERVE: Duration = Duration::from_secs(2);
 
 section! {
     /// The signer, a process on this node's host that creates and verifies signatures
@@ -35,8 +37,8 @@ section! {
 }
 
 /// The content, signatory and time against which a signature is verified.
-pub struct Against<'a> {
-    pub content: Checked,
+pub struct Expected<'a> {
+    pub content: SignedContent,
     /// The person who must own the certificate, if any.
     pub officer: Option<&'a str>,
     /// The time at which the signature must be valid, or `None` for now.
@@ -44,12 +46,12 @@ pub struct Against<'a> {
 }
 
 /// The content that a signature claims to sign.
-pub enum Checked {
+pub enum SignedContent {
     File(FileId),
     Text(String),
 }
 
-fn away(russian: &str, english: &str) -> Failure {
+fn signer_unavailable(russian: &str, english: &str) -> Failure {
     Failure::refused(RefusalClass::FailedPrecondition, "SIGNER_AWAY", russian, english)
 }
 
@@ -72,7 +74,7 @@ fn fault(reason: Reason) -> Option<Fault> {
 }
 
 fn holder(verified: &Verified) -> Holder {
-    let line = |text: &str| text.chars().filter(|sign| !sign.is_control()).take(TEXT_MAX).collect();
+    let line = |text: &str| text.chars().filter(|ch| !ch.is_control()).take(TEXT_MAX).collect();
     let ms = |seconds: i64| seconds.saturating_mul(1_000);
     Holder {
         name: line(&verified.name),
@@ -96,18 +98,18 @@ impl Backend {
     pub fn signatory(&self, person: &str) -> Result<String, Failure> {
         let found = self.query.snapshot().and_then(|view| view.entity::<Signatory>(person));
         Ok(found
-            .map_err(|error| self.unreadable(error))?
+            .map_err(|error| self.storage_failure(error))?
             .map(|read| read.value.snils().to_owned())
             .unwrap_or_default())
     }
 
     /// Verifies a newly submitted signature. Work at the desk must not stop for the signer, so the result is
     /// `Unchecked` if the signer is unavailable.
-    pub async fn check_brought(
+    pub async fn check_submitted(
         self: &Arc<Self>,
         context: &CallContext,
         signature: &FileRef,
-        against: Against<'_>,
+        expected: Expected<'_>,
     ) -> Result<Check, Failure> {
         // A file that is not a signature is left for the case to refuse with a clearer message.
         if self.signer.is_none()
@@ -116,7 +118,7 @@ impl Backend {
         {
             return Ok(Check::Unchecked);
         }
-        match self.check_signature(context, signature, against).await {
+        match self.check_signature(context, signature, expected).await {
             Err(failure) if failure.reason() == "SIGNER_AWAY" => Ok(Check::Unchecked),
             other => other,
         }
@@ -128,10 +130,10 @@ impl Backend {
         self: &Arc<Self>,
         context: &CallContext,
         signature: &FileRef,
-        against: Against<'_>,
+        expected: Expected<'_>,
     ) -> Result<Check, Failure> {
         let signer = self.signer().ok_or_else(|| {
-            away(
+            signer_unavailable(
                 "На этом сервере не настроена проверка подписей: сообщите администратору",
                 "this node's settings name no signer",
             )
@@ -145,8 +147,8 @@ impl Backend {
             return Ok(Check::Invalid(Fault::Malformed));
         };
         let left = context.deadline.saturating_duration_since(Instant::now());
-        let asked = self.verify(context, signer, &der, &against);
-        let answer = tokio::time::timeout(left - FOR_THE_COMMAND.min(left / 2), asked).await;
+        let verifying = self.verify(context, signer, &der, &expected);
+        let answer = tokio::time::timeout(left - COMMAND_RESERVE.min(left / 2), verifying).await;
         let verified = match answer
             .unwrap_or_else(|_| Ok(Err(Error::Away("no answer within the call's time".to_owned()))))?
         {
@@ -154,14 +156,14 @@ impl Backend {
             Err(error) => {
                 return error.reason().and_then(fault).map(Check::Invalid).ok_or_else(|| {
                     tracing::warn!(%error, "a signature cannot be checked");
-                    away(
+                    signer_unavailable(
                         "Проверка подписей сейчас не работает. Попробуйте позже; если не поможет, сообщите администратору",
                         "the signer gives no answer, or has no revocation list in force; the node's log says which",
                     )
                 });
             }
         };
-        Ok(match against.officer.map(|person| self.signatory(person)).transpose()? {
+        Ok(match expected.officer.map(|person| self.signatory(person)).transpose()? {
             Some(own) if own.is_empty() => Check::Invalid(Fault::NoSignatory),
             Some(own) if verified.snils.as_ref() != Some(&own) => Check::Invalid(Fault::NotOwn),
             _ => Check::Valid(Box::new(holder(&verified))),
@@ -174,19 +176,19 @@ impl Backend {
         context: &CallContext,
         signer: &Signer,
         der: &[u8],
-        against: &Against<'_>,
+        expected: &Expected<'_>,
     ) -> Result<Result<Verified, Error>, Failure> {
-        let at = against.at_ms.map(|ms| ms.div_euclid(1_000));
-        let id = match &against.content {
-            Checked::Text(text) => {
+        let at = expected.at_ms.map(|ms| ms.div_euclid(1_000));
+        let id = match &expected.content {
+            SignedContent::Text(text) => {
                 return Ok(signer.verify_cms_from(text.as_bytes(), text.len() as u64, der, at).await);
             }
-            Checked::File(id) => *id,
+            SignedContent::File(id) => *id,
         };
         let known = self.file_readable(context, id).await?;
         let (size, (mut to, from)) = (known.file.size, tokio::io::duplex(256 * 1024));
-        let mut content = Content::new(self.clone(), known, 0, 0)?;
-        let pour = async move {
+        let mut content = RangeReader::new(self.clone(), known, 0, 0)?;
+        let feed = async move {
             while let Some(piece) = content.next().await? {
                 if to.write_all(&piece).await.is_err() {
                     break;
@@ -194,7 +196,7 @@ impl Backend {
             }
             Ok::<_, Failure>(())
         };
-        let (poured, answer) = tokio::join!(pour, signer.verify_cms_from(from, size, der, at));
-        poured.map(|()| answer)
+        let (fed, answer) = tokio::join!(feed, signer.verify_cms_from(from, size, der, at));
+        fed.map(|()| answer)
     }
 }

@@ -6,11 +6,11 @@
 //! page, so a telephone caller cannot lock that page.
 
 use crate::{
-    attempts::Tries,
+    attempts::AttemptLimiter,
     backend::Backend,
     failure::Failure,
     features::{
-        applicants::{exhausted, wrong},
+        applicants::{attempts_exhausted, receipt_unknown},
         cases,
     },
     middleware::CallContext,
@@ -40,11 +40,11 @@ const CALLER_MAX: usize = 64;
 const LISTED_MAX: usize = 9;
 /// The maximum number of a phone number's newest cases that are read, per office and in total. An agent may
 /// have thousands.
-const LOOKED_AT_MAX: (usize, usize) = (50, 200);
+const SCANNED_MAX: (usize, usize) = (50, 200);
 
-struct Guard {
-    callers: Tries,
-    numbers: Tries,
+struct AttemptLimits {
+    callers: AttemptLimiter,
+    numbers: AttemptLimiter,
 }
 
 struct Caller {
@@ -74,35 +74,41 @@ impl Caller {
     }
 }
 
-impl Guard {
+impl AttemptLimits {
     /// Fails if the caller has too many failed attempts. Call it before any read, so that guessing costs the
     /// cluster nothing.
     fn admit(&self, backend: &Backend, context: &CallContext, caller: &Caller) -> Result<(), Failure> {
-        self.callers.check(&caller.key, Instant::now()).map_err(|wait| exhausted(backend, context, wait))
+        self.callers
+            .check(&caller.key, Instant::now())
+            .map_err(|wait| attempts_exhausted(backend, context, wait))
     }
 
-    fn missed(&self, backend: &Backend, context: &CallContext, caller: &Caller) -> Failure {
-        self.callers.failed(&caller.key, Instant::now());
+    fn record_failure(&self, backend: &Backend, context: &CallContext, caller: &Caller) -> Failure {
+        self.callers.record_failure(&caller.key, Instant::now());
         backend.record_denial(context, "RECEIPT_UNKNOWN");
-        wrong()
+        receipt_unknown()
     }
 }
 
-fn told(backend: &Backend, context: &CallContext, case: &Case) -> Result<v1::TelephoneCase, Failure> {
+fn disclose_case(
+    backend: &Backend,
+    context: &CallContext,
+    case: &Case,
+) -> Result<v1::TelephoneCase, Failure> {
     backend.record_read(context, case.id())?;
     let world = backend.query.world();
-    let shown = cases::convert::case(case, &world.catalogue, context.language);
+    let view = cases::convert::case(case, &world.catalogue, context.language);
     let office = world.directory.office(&case.head().office).cloned().unwrap_or_default();
     Ok(v1::TelephoneCase {
-        number: case.head().shown_number().map(|number| number.to_string()).unwrap_or_default(),
-        state: shown.state,
-        outcome: shown.outcome,
-        deadline: shown.deadline,
-        suspended_until: shown.suspension.map(|suspension| suspension.until).unwrap_or_default(),
-        keep_until: shown.keep_until,
-        service: shown.service,
-        office: shown.office,
-        service_name: shown.service_name,
+        number: case.head().public_number().map(|number| number.to_string()).unwrap_or_default(),
+        state: view.state,
+        outcome: view.outcome,
+        deadline: view.deadline,
+        suspended_until: view.suspension.map(|suspension| suspension.until).unwrap_or_default(),
+        keep_until: view.keep_until,
+        service: view.service,
+        office: view.office,
+        service_name: view.service_name,
         office_name: office.name,
         office_address: office.address,
     })
@@ -112,11 +118,11 @@ fn told(backend: &Backend, context: &CallContext, case: &Case) -> Result<v1::Tel
 fn cases_of(backend: &Backend, phone: &str) -> Result<Vec<Case>, Failure> {
     let world = backend.query.world();
     let mut cases = Vec::new();
-    backend.long_read(|| {
+    backend.blocking_read(|| {
         let snapshot = backend.query.snapshot()?;
         for office in world.directory.offices() {
             let filter = CaseFilter::Phone { office: office.code.clone(), phone: phone.to_owned() };
-            let limit = LOOKED_AT_MAX.0.min(LOOKED_AT_MAX.1 - cases.len());
+            let limit = SCANNED_MAX.0.min(SCANNED_MAX.1 - cases.len());
             if limit > 0 {
                 cases.extend(
                     snapshot.list_cases(&filter, None, limit)?.cases.into_iter().map(|read| read.value),
@@ -125,19 +131,22 @@ fn cases_of(backend: &Backend, phone: &str) -> Result<Vec<Case>, Failure> {
         }
         Ok(())
     })?;
-    cases.retain(|case| case.head().shown_number().is_some());
+    cases.retain(|case| case.head().public_number().is_some());
     cases.sort_by_key(|case| Reverse(case.head().due.as_ref().map(|due| due.accepted_ms)));
     Ok(cases)
 }
 
 /// Registers the handlers of `okno.v1.TelephoneService`.
 pub fn routes(routes: &mut Routes) {
-    let guard = Guard { callers: Tries::new(TRIES_OF_CALLER), numbers: Tries::new(TRIES_OF_NUMBER) };
+    let guard = AttemptLimits {
+        callers: AttemptLimiter::new(TRIES_OF_CALLER),
+        numbers: AttemptLimiter::new(TRIES_OF_NUMBER),
+    };
     routes.online().with(Arc::new(guard)).unary(get_case_by_telephone).unary(list_caller_cases);
 }
 
 async fn get_case_by_telephone(
-    (backend, guard): (Arc<NodeBackend>, Arc<Guard>),
+    (backend, guard): (Arc<NodeBackend>, Arc<AttemptLimits>),
     context: CallContext,
     message: v1::GetCaseByTelephoneRequest,
 ) -> Result<v1::GetCaseByTelephoneResponse, Failure> {
@@ -145,32 +154,32 @@ async fn get_case_by_telephone(
     guard.admit(&backend, &context, &caller)?;
     let receipt = message.receipt.unwrap_or_default();
     let Ok(number) = receipt.number.parse::<CaseNumber>() else {
-        return Err(guard.missed(&backend, &context, &caller));
+        return Err(guard.record_failure(&backend, &context, &caller));
     };
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     // Check again, because the caller's concurrent attempts may have failed in the meantime.
     guard.admit(&backend, &context, &caller)?;
-    let (meta, case) = (backend.read_meta(), backend.numbered_case(number)?);
+    let (meta, case) = (backend.read_meta(), backend.case_by_number(number)?);
     let (key, now) = (number.to_string(), Instant::now());
     if !case.as_ref().is_some_and(|case| caller.owns(case)) {
-        guard.numbers.check(&key, now).map_err(|wait| exhausted(&backend, &context, wait))?;
+        guard.numbers.check(&key, now).map_err(|wait| attempts_exhausted(&backend, &context, wait))?;
     }
     match case.filter(|case| receipt_code(case.id()) == typed::digits(&receipt.code)) {
         Some(case) => {
             context.audit.access_granted();
-            Ok(v1::GetCaseByTelephoneResponse { meta, case: Some(told(&backend, &context, &case)?) })
+            Ok(v1::GetCaseByTelephoneResponse { meta, case: Some(disclose_case(&backend, &context, &case)?) })
         }
         None => {
             // Count the failure even if there is no such case, so that the refusal does not reveal which
             // numbers exist.
-            guard.numbers.failed(&key, now);
-            Err(guard.missed(&backend, &context, &caller))
+            guard.numbers.record_failure(&key, now);
+            Err(guard.record_failure(&backend, &context, &caller))
         }
     }
 }
 
 async fn list_caller_cases(
-    (backend, guard): (Arc<NodeBackend>, Arc<Guard>),
+    (backend, guard): (Arc<NodeBackend>, Arc<AttemptLimits>),
     context: CallContext,
     message: v1::ListCallerCasesRequest,
 ) -> Result<v1::ListCallerCasesResponse, Failure> {
@@ -179,19 +188,19 @@ async fn list_caller_cases(
         return Err(Failure::field("caller.phone", "номер звонящего скрыт", "expected the calling number"));
     };
     guard.admit(&backend, &context, &caller)?;
-    backend.read_point(&context, message.read.as_ref()).await?;
+    backend.read_barrier(&context, message.read.as_ref()).await?;
     guard.admit(&backend, &context, &caller)?;
     let (meta, mut cases) = (backend.read_meta(), cases_of(&backend, phone)?);
     let code = typed::digits(&message.code);
     if !cases.iter().any(|case| receipt_code(case.id()) == code) {
-        return Err(guard.missed(&backend, &context, &caller));
+        return Err(guard.record_failure(&backend, &context, &caller));
     }
     context.audit.access_granted();
     cases.retain(|case| !matches!(case.state(), State::Issued | State::Withdrawn | State::Archived));
     if cases.is_empty() {
         context.audit.nothing_disclosed()?;
     }
-    let listed = cases.iter().take(LISTED_MAX).map(|case| told(&backend, &context, case));
+    let listed = cases.iter().take(LISTED_MAX).map(|case| disclose_case(&backend, &context, case));
     let listed = listed.collect::<Result<_, _>>()?;
     Ok(v1::ListCallerCasesResponse { meta, cases: listed, more: cases.len() > LISTED_MAX })
 }

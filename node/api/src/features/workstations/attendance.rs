@@ -2,7 +2,7 @@
 //! notifies an office's queue when the workstation of a working window is lost or returns.
 //!
 //! Every node holds the leases of its own workstations ([`crate::features::workstations`]). It reports them
-//! to the leader when one attaches, and every [`TELL_EVERY`]. The leader's [`Ledger`] is in memory, uses its
+//! to the leader when one attaches, and every [`REPORT_INTERVAL`]. The leader's [`Ledger`] is in memory, uses its
 //! monotonic clock, and is pure ([`okno_runtime::attendance`]). A new leader reads from the queues which
 //! windows had a workstation, and grants each a full lease. A leader that was stalled also grants full
 //! leases.
@@ -16,7 +16,7 @@ use futures::{StreamExt, future::OptionFuture, stream::FuturesUnordered};
 use okno_cluster::api::{Proposer, Role};
 use okno_domain::{
     entity::{EntityRef, Kind},
-    queue::{Command, Share},
+    queue::{Command, Subset},
     registry::AnyCommand,
 };
 use okno_proto::peer::v1 as pb;
@@ -35,25 +35,25 @@ use std::{
 use tokio::{sync::Notify, time::Instant};
 
 /// The interval between a node's reports to the leader, unless a workstation attaches or detaches.
-const TELL_EVERY: Duration = Duration::from_secs(2);
+const REPORT_INTERVAL: Duration = Duration::from_secs(2);
 /// The minimum pause between reports, so that a workstation that attaches in a loop cannot cause a flood of
 /// them.
-const TELL_PAUSE: Duration = Duration::from_millis(200);
+const REPORT_PAUSE: Duration = Duration::from_millis(200);
 /// The interval between the leader's checks for workstations that are no longer reported.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum number of workstations in one report, which is then about 64 KiB.
-const TOLD_AT_ONCE_MAX: usize = 1_000;
+const REPORT_BATCH_MAX: usize = 1_000;
 /// The maximum number of commands in flight. Losing a node with all its workstations takes several rounds.
 const COMMANDS_MAX: usize = 64;
 /// The maximum number of commands in flight to one queue, so that an unresponsive queue leaves room for the
 /// others.
 const COMMANDS_OF_OFFICE_MAX: usize = 4;
 /// The timeout of one command, after which it is retried.
-const COMMAND_WITHIN: Duration = Duration::from_secs(5);
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The pause before a command is retried.
-const AGAIN_AFTER: Duration = Duration::from_secs(1);
+const RETRY_AFTER: Duration = Duration::from_secs(1);
 /// The timeout of a report to the leader.
-const TELL_WITHIN: Duration = Duration::from_secs(2);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The leader's attendance ledger, and a signal that it has changes to send.
 #[derive(Debug)]
@@ -72,10 +72,10 @@ impl Default for Attendance {
 
 impl Attendance {
     /// Records another node's report of its workstations.
-    pub fn hear(&self, from: u64, told: &[u8]) {
-        match pb::Attendance::decode(told) {
-            Ok(told) => {
-                self.take(told.attached.into_iter().map(|attached| {
+    pub fn receive_report(&self, from: u64, message: &[u8]) {
+        match pb::Attendance::decode(message) {
+            Ok(message) => {
+                self.record(message.attached.into_iter().map(|attached| {
                     (attached.workstation, Duration::from_millis(u64::from(attached.left_ms)))
                 }))
             }
@@ -87,49 +87,49 @@ impl Attendance {
 
     /// Returns the metrics: the workstations that the leader tracks, and the changes it has not sent to
     /// queues yet. Both are 0 on other nodes.
-    pub fn figures(&self) -> Vec<(&'static str, f64)> {
+    pub fn metrics(&self) -> Vec<(&'static str, f64)> {
         let ledger = self.ledger.lock();
-        vec![("workstations", ledger.heard() as f64), ("untold", ledger.wanted().len() as f64)]
+        vec![("workstations", ledger.tracked() as f64), ("untold", ledger.pending().len() as f64)]
     }
 
     fn now_ms(&self) -> u64 {
         millis(self.began.elapsed())
     }
 
-    fn take(&self, standing: impl IntoIterator<Item = (String, Duration)>) {
+    fn record(&self, active: impl IntoIterator<Item = (String, Duration)>) {
         let mut ledger = self.ledger.lock();
-        let before = ledger.wanted().len();
-        ledger.hear(standing.into_iter().map(|(name, left)| (name, millis(left))), self.now_ms());
-        if ledger.wanted().len() != before {
+        let before = ledger.pending().len();
+        ledger.record_report(active.into_iter().map(|(name, left)| (name, millis(left))), self.now_ms());
+        if ledger.pending().len() != before {
             self.news.notify_one();
         }
     }
 }
 
 /// Reports this node's workstations to the leader until the node stops.
-pub async fn tell(backend: Arc<Backend>, attendance: Arc<Attendance>) {
+pub async fn report_leases(backend: Arc<Backend>, attendance: Arc<Attendance>) {
     let mut roles = match &backend.platform {
         Platform::Node(member) => Some(member.cluster.roles()),
         Platform::Office(_) => None,
     };
     loop {
-        tell_once(&backend, &attendance).await;
+        report_once(&backend, &attendance).await;
         tokio::select! {
             () = backend.stop.cancelled() => return,
-            () = tokio::time::sleep(TELL_EVERY) => continue,
+            () = tokio::time::sleep(REPORT_INTERVAL) => continue,
             () = backend.leases.changed() => {}
             // There is a new leader to report to.
             Some(changed) = OptionFuture::from(roles.as_mut().map(|roles| roles.changed())) => if changed.is_err() { return },
         }
-        tokio::time::sleep(TELL_PAUSE).await;
+        tokio::time::sleep(REPORT_PAUSE).await;
     }
 }
 
-async fn tell_once(backend: &Backend, attendance: &Attendance) {
+async fn report_once(backend: &Backend, attendance: &Attendance) {
     let world = backend.query.world();
-    let standing: Vec<(String, Duration)> = backend
+    let active: Vec<(String, Duration)> = backend
         .leases
-        .standing(Instant::now())
+        .active(Instant::now())
         .into_iter()
         .filter(|(name, _)| world.directory.window_of(name).is_some())
         .collect();
@@ -137,23 +137,23 @@ async fn tell_once(backend: &Backend, attendance: &Attendance) {
         Platform::Node(member) => &member.cluster,
         Platform::Office(office) => {
             // An offline office server acts as its own leader.
-            if office.is_alone() {
-                attendance.take(standing);
+            if office.is_offline() {
+                attendance.record(active);
             }
             return;
         }
     };
     match cluster.role().role {
-        Role::Leader { .. } => attendance.take(standing),
+        Role::Leader { .. } => attendance.record(active),
         Role::Follower { leader: Some(leader) } => {
-            for some in standing.chunks(TOLD_AT_ONCE_MAX) {
+            for some in active.chunks(REPORT_BATCH_MAX) {
                 let attached = some.iter().map(|(name, left)| pb::AttachedWorkstation {
                     workstation: name.clone(),
                     left_ms: u32::try_from(left.as_millis()).unwrap_or(u32::MAX),
                 });
                 let mut payload = vec![WIRE_FORM_ATTENDANCE];
                 payload.extend(pb::Attendance { attached: attached.collect() }.encode_to_vec());
-                let deadline = std::time::Instant::now() + TELL_WITHIN;
+                let deadline = std::time::Instant::now() + REPORT_TIMEOUT;
                 // Do not retry, because the next report follows soon and goes to the current leader.
                 if let Err(error) = cluster.forward(leader, Bytes::from(payload), deadline).await {
                     tracing::debug!(leader, ?error, "the leader was not told of the workstations here");
@@ -168,19 +168,19 @@ async fn tell_once(backend: &Backend, attendance: &Attendance) {
 /// An attendance change to send to a queue. A workstation has one in flight at a time, so that its queue
 /// receives them in order.
 #[derive(Debug, Clone)]
-struct Word {
+struct Update {
     term: u64,
     workstation: String,
     office: String,
     window: String,
-    there: bool,
+    attended: bool,
 }
 
 /// Maintains the ledger while this node is the leader, and sends its changes to the queues. Runs until the
 /// node stops.
-pub async fn keep(backend: Arc<Backend>, attendance: Arc<Attendance>) {
+pub async fn run_ledger(backend: Arc<Backend>, attendance: Arc<Attendance>) {
     let mut under_way = FuturesUnordered::new();
-    let mut telling: BTreeMap<String, Word> = BTreeMap::new();
+    let mut sending: BTreeMap<String, Update> = BTreeMap::new();
     // The retry times of workstations whose queue was unreachable or refused the command.
     let mut waiting: BTreeMap<String, Instant> = BTreeMap::new();
     loop {
@@ -194,81 +194,81 @@ pub async fn keep(backend: Arc<Backend>, attendance: Arc<Attendance>) {
                 let lease_ms = millis(backend.leases.lease());
                 attendance.ledger.lock().begin(term, expected, lease_ms, attendance.now_ms());
                 // Record this node's own workstations immediately.
-                tell_once(&backend, &attendance).await;
+                report_once(&backend, &attendance).await;
             }
             Some(term) => {
                 let wanted = {
                     let mut ledger = attendance.ledger.lock();
-                    ledger.look(attendance.now_ms());
-                    ledger.wanted().clone()
+                    ledger.poll(attendance.now_ms());
+                    ledger.pending().clone()
                 };
                 waiting.retain(|name, _| wanted.contains_key(name));
-                for word in next_words(&backend, &attendance, term, wanted, &telling, &waiting) {
-                    telling.insert(word.workstation.clone(), word.clone());
+                for update in next_updates(&backend, &attendance, term, wanted, &sending, &waiting) {
+                    sending.insert(update.workstation.clone(), update.clone());
                     let backend = &backend;
                     under_way.push(async move {
-                        let told = command(backend, &word).await;
-                        (word, told)
+                        let message = command(backend, &update).await;
+                        (update, message)
                     });
                 }
             }
         }
         tokio::select! {
             () = backend.stop.cancelled() => return,
-            () = tokio::time::sleep(LOOK_EVERY) => {}
+            () = tokio::time::sleep(POLL_INTERVAL) => {}
             () = attendance.news.notified() => {}
             Some((word, told)) = under_way.next(), if !under_way.is_empty() => {
-                telling.remove(&word.workstation);
-                hear_answer(&attendance, &word, told, &mut waiting);
+                sending.remove(&word.workstation);
+                handle_reply(&attendance, &word, told, &mut waiting);
             }
         }
     }
 }
 
 /// Returns the updates to send now: at most one per workstation, and a bounded number per queue.
-fn next_words(
+fn next_updates(
     backend: &Backend,
     attendance: &Attendance,
     term: u64,
     wanted: BTreeMap<String, bool>,
-    telling: &BTreeMap<String, Word>,
+    sending: &BTreeMap<String, Update>,
     waiting: &BTreeMap<String, Instant>,
-) -> Vec<Word> {
+) -> Vec<Update> {
     let now = Instant::now();
     let world = backend.query.world();
     let mut of_office: BTreeMap<String, usize> = BTreeMap::new();
-    telling.values().for_each(|word| *of_office.entry(word.office.clone()).or_default() += 1);
-    let mut words = Vec::new();
-    for (workstation, there) in wanted {
-        if telling.len() + words.len() >= COMMANDS_MAX {
+    sending.values().for_each(|update| *of_office.entry(update.office.clone()).or_default() += 1);
+    let mut updates = Vec::new();
+    for (workstation, attended) in wanted {
+        if sending.len() + updates.len() >= COMMANDS_MAX {
             break;
         }
-        if telling.contains_key(&workstation) || waiting.get(&workstation).is_some_and(|until| *until > now) {
+        if sending.contains_key(&workstation) || waiting.get(&workstation).is_some_and(|until| *until > now) {
             continue;
         }
         let Some(window) = world.directory.window_of(&workstation) else {
             // The workstation is no longer assigned to a window, so there is no queue to notify.
-            attendance.ledger.lock().settled(term, &workstation, there);
+            attendance.ledger.lock().settled(term, &workstation, attended);
             continue;
         };
         let under_way = of_office.entry(window.office.clone()).or_default();
         if *under_way < COMMANDS_OF_OFFICE_MAX {
             *under_way += 1;
             let (office, window) = (window.office.clone(), window.number.clone());
-            words.push(Word { term, workstation, office, window, there });
+            updates.push(Update { term, workstation, office, window, attended });
         }
     }
-    words
+    updates
 }
 
 /// Handles a queue's reply. The update is settled if the queue applied it, or has no such window.
-fn hear_answer(
+fn handle_reply(
     attendance: &Attendance,
-    word: &Word,
+    update: &Update,
     answer: CallResult,
     waiting: &mut BTreeMap<String, Instant>,
 ) {
-    let Word { term, workstation, office, window, there } = word;
+    let Update { term, workstation, office, window, attended: there } = update;
     match answer {
         CallResult::Done { .. } => {
             tracing::info!(workstation, office, window, there, "a window's workstation");
@@ -286,7 +286,7 @@ fn hear_answer(
         CallResult::Refused(refusal) => {
             // Try again later: a quarantined queue may be released, and after a change of term the next ledger takes
             // over.
-            if waiting.insert(workstation.clone(), Instant::now() + AGAIN_AFTER).is_none() {
+            if waiting.insert(workstation.clone(), Instant::now() + RETRY_AFTER).is_none() {
                 let reason = refusal.reason;
                 tracing::warn!(
                     workstation,
@@ -299,7 +299,7 @@ fn hear_answer(
             return;
         }
         CallResult::NotApplied { .. } | CallResult::Unknown { .. } => {
-            waiting.insert(workstation.clone(), Instant::now() + AGAIN_AFTER);
+            waiting.insert(workstation.clone(), Instant::now() + RETRY_AFTER);
             return;
         }
     }
@@ -318,11 +318,11 @@ fn expected(backend: &Backend) -> BTreeSet<String> {
     let world = backend.query.world();
     let mut expected = BTreeSet::new();
     for office in world.directory.offices() {
-        let queue = match backend.query.queue(&office.code, Share::Windows) {
+        let queue = match backend.query.queue(&office.code, Subset::Windows) {
             Ok(Some(queue)) => queue,
             Ok(None) => continue,
             Err(error) => {
-                let (office, error) = (&office.code, okno_infra::chain(&error));
+                let (office, error) = (&office.code, okno_infra::error_chain(&error));
                 tracing::error!(office, error, "the workstations of an office's windows cannot be read");
                 continue;
             }
@@ -335,10 +335,13 @@ fn expected(backend: &Backend) -> BTreeSet<String> {
 }
 
 /// Notifies a window's queue that the window is attended or unattended.
-async fn command(backend: &Backend, word: &Word) -> CallResult {
-    let (window, term) = (word.window.clone(), word.term);
-    let command =
-        if word.there { Command::Attended { window, term } } else { Command::Unattended { window, term } };
-    let target = EntityRef { kind: Kind::Queue, id: word.office.clone() };
-    backend.own_command(target, AnyCommand::Queue(command), &word.workstation, COMMAND_WITHIN).await
+async fn command(backend: &Backend, update: &Update) -> CallResult {
+    let (window, term) = (update.window.clone(), update.term);
+    let command = if update.attended {
+        Command::Attended { window, term }
+    } else {
+        Command::Unattended { window, term }
+    };
+    let target = EntityRef { kind: Kind::Queue, id: update.office.clone() };
+    backend.internal_command(target, AnyCommand::Queue(command), &update.workstation, COMMAND_TIMEOUT).await
 }

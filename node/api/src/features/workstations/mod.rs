@@ -7,7 +7,7 @@ pub mod attendance;
 use crate::{
     backend::Backend,
     failure::{Failure, Language},
-    features::{cases::watch::stopping, cluster::notices::Words},
+    features::{cases::watch::stopping, cluster::notices::NoticeText},
     middleware::CallContext,
     rpc::Routes,
 };
@@ -35,7 +35,7 @@ use uuid::Uuid;
 /// period is lost anyway.
 const QUEUE_MAX: usize = 64;
 /// The timeout for a stream's first message, the hello.
-const HELLO_WITHIN: Duration = Duration::from_secs(5);
+const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval between checks for expired leases.
 const SWEEP_EVERY: Duration = Duration::from_millis(500);
 
@@ -76,10 +76,10 @@ impl Leases {
     }
 
     /// Returns the remaining time of each unexpired lease, by workstation name.
-    pub fn standing(&self, now: Instant) -> BTreeMap<String, Duration> {
+    pub fn active(&self, now: Instant) -> BTreeMap<String, Duration> {
         let held = self.held.lock();
-        let standing = held.iter().filter(|(_, held)| held.expires > now);
-        standing.map(|(name, held)| (name.clone(), held.expires - now)).collect()
+        let active = held.iter().filter(|(_, held)| held.expires > now);
+        active.map(|(name, held)| (name.clone(), held.expires - now)).collect()
     }
 
     /// Waits until a workstation attaches or detaches.
@@ -89,7 +89,7 @@ impl Leases {
 
     /// Acquires a workstation's lease, or takes it over from an older stream. Returns `None` if the node has
     /// too many leases.
-    fn take(&self, workstation: &str, now: Instant) -> Option<WindowLease> {
+    fn acquire(&self, workstation: &str, now: Instant) -> Option<WindowLease> {
         let mut held = self.held.lock();
         let before = held.get(workstation).filter(|before| before.expires > now).cloned();
         if before.is_none() && held.len() >= self.max {
@@ -144,15 +144,15 @@ impl Leases {
 
 /// Periodically expires leases and reports the lost workstations, until the node stops.
 pub async fn sweep(backend: Arc<Backend>) {
-    let mut look = tokio::time::interval(SWEEP_EVERY);
+    let mut ticker = tokio::time::interval(SWEEP_EVERY);
     loop {
         tokio::select! {
             () = backend.stop.cancelled() => return,
-            _ = look.tick() => {}
+            _ = ticker.tick() => {}
         }
         for name in backend.leases.sweep(Instant::now()) {
             tracing::info!(workstation = name, "a workstation is lost");
-            backend.notices.tell(&Words {
+            backend.notices.publish(&NoticeText {
                 severity: v1::Severity::Info,
                 kind: "WORKSTATION_LOST",
                 russian: format!("Рабочее место {name} не отвечает"),
@@ -176,7 +176,7 @@ async fn attach(
 ) -> Result<AttachStream, Failure> {
     let hello = hello_of(&mut up).await?;
     check_hello(&backend, &context, &hello).await?;
-    let lease = backend.leases.take(&hello.workstation, Instant::now());
+    let lease = backend.leases.acquire(&hello.workstation, Instant::now());
     let lease = lease.ok_or_else(|| Failure::exhausted("WORKSTATIONS_FULL", "too many workstations"))?;
     let (down, received) = mpsc::channel(QUEUE_MAX);
     let attached =
@@ -186,7 +186,7 @@ async fn attach(
 }
 
 async fn hello_of(up: &mut Streaming<v1::AttachRequest>) -> Result<v1::AttachHello, Failure> {
-    let first = tokio::time::timeout(HELLO_WITHIN, up.message()).await;
+    let first = tokio::time::timeout(HELLO_TIMEOUT, up.message()).await;
     match first {
         Ok(Ok(Some(v1::AttachRequest { message: Some(Up::Hello(hello)) }))) => Ok(hello),
         _ => Err(Failure::field(
@@ -231,7 +231,7 @@ async fn check_hello(
         };
         if !own() {
             // An office assigned a moment ago may not have applied here yet.
-            backend.read_point(context, None).await?;
+            backend.read_barrier(context, None).await?;
         }
         if !own() {
             return foreign(
@@ -254,8 +254,8 @@ struct Attached {
 
 impl Attached {
     async fn run(self, mut up: Streaming<v1::AttachRequest>) {
-        let (standing, mut notices) = self.backend.notices.subscribe();
-        if !self.send(Down::Lease(self.lease_message(0))).await || !self.send_all(standing).await {
+        let (active, mut notices) = self.backend.notices.subscribe();
+        if !self.send(Down::Lease(self.lease_message(0))).await || !self.send_all(active).await {
             return;
         }
         loop {
@@ -288,9 +288,9 @@ impl Attached {
                     let sent = match notice {
                         Ok(notice) => self.send(Down::Notice(notice)).await,
                         Err(RecvError::Lagged(_)) => {
-                            let (standing, fresh) = self.backend.notices.subscribe();
+                            let (active, fresh) = self.backend.notices.subscribe();
                             notices = fresh;
-                            self.send_all(standing).await
+                            self.send_all(active).await
                         }
                         Err(RecvError::Closed) => false,
                     };
@@ -354,20 +354,20 @@ mod tests {
         let lease = Duration::from_secs(10);
         let leases = Leases::new(lease, 2);
         let start = Instant::now();
-        let first = leases.take("w1", start).expect("room");
+        let first = leases.acquire("w1", start).expect("room");
         assert!(leases.renew("w1", first.id, start + Duration::from_secs(9)));
         // A timely reconnect gets the same lease, and cancels the older stream.
-        let second = leases.take("w1", start + Duration::from_secs(18)).expect("room");
+        let second = leases.acquire("w1", start + Duration::from_secs(18)).expect("room");
         assert_eq!(second.id, first.id);
         assert!(first.stream.is_cancelled() && !second.stream.is_cancelled());
-        assert!(leases.take("w2", start).is_some());
-        assert!(leases.take("w3", start).is_none(), "bounded");
+        assert!(leases.acquire("w2", start).is_some());
+        assert!(leases.acquire("w3", start).is_none(), "bounded");
         assert_eq!(leases.sweep(start + lease), ["w2"]);
         assert!(leases.sweep(start + lease).is_empty());
         // A late reconnect gets a new lease.
         let late = start + Duration::from_secs(60);
         assert!(!leases.renew("w1", first.id, late));
-        let third = leases.take("w1", late).expect("room");
+        let third = leases.acquire("w1", late).expect("room");
         assert_ne!(third.id, first.id);
         leases.release("w1", first.id);
         assert_eq!(leases.count(), 1, "only the holder releases");

@@ -31,35 +31,36 @@ pub fn import(archive: &Path, region: u8, folder: &Path) -> Result<String, Error
     let orphans =
         region.parents.values().filter(|(_, parent)| *parent != 0 && !region.places.contains_key(parent));
     if !region.places.keys().any(is_top) || orphans.count() * 2 > region.parents.len() {
-        let told = format!("it has not the whole region {:02}; for a delta: addresses update", region.number);
-        return Err(Error::at(&archive.path, told));
+        let summary =
+            format!("it has not the whole region {:02}; for a delta: addresses update", region.number);
+        return Err(Error::at(&archive.path, summary));
     }
     region.write(folder)?;
-    Ok(region.told())
+    Ok(region.summary())
 }
 
 /// Applies deltas in date order to the register in `folder`, skipping those already applied.
-pub fn update(archives: &[PathBuf], folder: &Path, said: &mut Vec<String>) -> Result<(), Error> {
+pub fn update(archives: &[PathBuf], folder: &Path, output: &mut Vec<String>) -> Result<(), Error> {
     let mut region = Region::read(folder)?;
     let mut archives = archives.iter().map(|path| Archive::open(path)).collect::<Result<Vec<_>, _>>()?;
     archives.sort_by(|one, other| one.version.cmp(&other.version));
     for archive in &mut archives {
         if archive.version <= region.version {
-            said.push(format!("skipped {}: {} is not newer", archive.path.display(), archive.version));
+            output.push(format!("skipped {}: {} is not newer", archive.path.display(), archive.version));
             continue;
         }
         let gap =
             day(&archive.version).zip(day(&region.version)).map_or(0, |(new, old)| (new - old).get_days());
         if gap > GAP_DAYS {
             let (old, new) = (&region.version, &archive.version);
-            said.push(format!(
+            output.push(format!(
                 "warning: {gap} days lie between {old} and {new}; if a delta was left out, import anew"
             ));
         }
         archive.apply(&mut region)?;
     }
     region.write(folder)?;
-    said.push(region.told());
+    output.push(region.summary());
     Ok(())
 }
 
@@ -68,7 +69,7 @@ fn day(version: &str) -> Option<jiff::civil::Date> {
 }
 
 impl Region {
-    fn told(&self) -> String {
+    fn summary(&self) -> String {
         let (places, houses) = (self.places.len(), self.houses.len());
         format!(
             "region {:02} as of {}: {places} places and streets, {houses} houses",
@@ -99,14 +100,14 @@ impl Record {
 
     /// Applies this record to `entries`. A change arrives as two records in either order: the retired one and
     /// its replacement.
-    fn enter(&self, entries: &mut BTreeMap<u64, Entry>, kind: &str, name: &str) -> Result<(), String> {
+    fn apply_entry(&self, entries: &mut BTreeMap<u64, Entry>, kind: &str, name: &str) -> Result<(), String> {
         let (id, record) = (self.number("OBJECTID")?, self.number("ID")?);
         if self.is("ISACTUAL") && self.is("ISACTIVE") {
             let guid = self
                 .text("OBJECTGUID")
                 .parse()
                 .map_err(|_| format!("the record {record} has no OBJECTGUID"))?;
-            let cut = |text| crate::error::cut(text, NAME_MAX).into();
+            let cut = |text| crate::error::one_line(text, NAME_MAX).into();
             entries.insert(id, Entry { record, guid, kind: cut(kind), name: cut(name) });
         } else if self.is("ISACTUAL") || entries.get(&id).is_some_and(|entry| entry.record == record) {
             entries.remove(&id);
@@ -116,7 +117,7 @@ impl Record {
 
     /// Applies this record to a map of object properties. A `value` of `None` means that the record is
     /// retired.
-    fn note<T>(&self, notes: &mut BTreeMap<u64, (u64, T)>, value: Option<T>) -> Result<(), String> {
+    fn apply_property<T>(&self, notes: &mut BTreeMap<u64, (u64, T)>, value: Option<T>) -> Result<(), String> {
         let (id, record) = (self.number("OBJECTID")?, self.number("ID")?);
         if let Some(value) = value {
             notes.insert(id, (record, value));
@@ -150,7 +151,7 @@ impl Archive {
         let (kinds, additions) = (self.kinds("AS_HOUSE_TYPES_")?, self.kinds("AS_ADDHOUSE_TYPES_")?);
         let folder = format!("{:02}", region.number);
         self.each(&format!("{folder}/AS_ADDR_OBJ_"), |record| {
-            record.enter(&mut region.places, record.text("TYPENAME"), record.text("NAME"))
+            record.apply_entry(&mut region.places, record.text("TYPENAME"), record.text("NAME"))
         })?;
         self.each(&format!("{folder}/AS_HOUSES_"), |record| {
             let parts = [
@@ -167,13 +168,13 @@ impl Archive {
                     )
                 },
             );
-            record.enter(&mut region.houses, "", &parts.collect::<Vec<_>>().join(" "))
+            record.apply_entry(&mut region.houses, "", &parts.collect::<Vec<_>>().join(" "))
         })?;
         // The hierarchy also lists flats and land plots, which are not imported.
         self.each(&format!("{folder}/AS_ADM_HIERARCHY_"), |record| {
             let parent = record.is("ISACTIVE").then(|| record.number("PARENTOBJID").unwrap_or(0));
             if region.knows(record.number("OBJECTID")?) {
-                record.note(&mut region.parents, parent)
+                record.apply_property(&mut region.parents, parent)
             } else {
                 Ok(())
             }
@@ -185,7 +186,7 @@ impl Archive {
                 }
                 let postcode =
                     record.text("VALUE").parse().ok().filter(|_| record.text("CHANGEIDEND") == "0");
-                record.note(&mut region.postcodes, postcode)
+                record.apply_property(&mut region.postcodes, postcode)
             })?;
         }
         region.version.clone_from(&self.version);
@@ -216,7 +217,7 @@ impl Archive {
         for name in names {
             let file = self.zip.by_name(&name).map_err(|error| error.to_string());
             file.and_then(|file| records(file, &mut take))
-                .map_err(|told| Error::at(&self.path, format!("{name}: {told}")))?;
+                .map_err(|summary| Error::at(&self.path, format!("{name}: {summary}")))?;
         }
         Ok(())
     }

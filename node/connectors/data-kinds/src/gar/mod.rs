@@ -52,7 +52,7 @@ impl Region {
 
     fn write(&self, folder: &Path) -> Result<(), Error> {
         std::fs::create_dir_all(folder).map_err(|error| Error::at(folder, error))?;
-        crate::replace(&folder.join(FILE), |out| Ok(serde_json::to_writer(out, self)?))
+        crate::write_atomically(&folder.join(FILE), |out| Ok(serde_json::to_writer(out, self)?))
     }
 }
 

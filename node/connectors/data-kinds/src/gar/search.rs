@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// Maximum length of a query, in characters.
 pub(super) const TEXT_MAX: usize = 300;
 /// Maximum number of addresses in an answer.
-const SHOWN: usize = 10;
+const RESULTS_MAX: usize = 10;
 /// Limit on the nesting of places. It also breaks cycles in damaged data.
 const DEPTH_MAX: usize = 12;
 
@@ -20,12 +20,12 @@ pub(super) struct Index {
     houses: BTreeMap<u64, Vec<u64>>,
 }
 
-struct Found {
+struct Candidate {
     score: i32,
     place: u64,
     house: Option<u64>,
     /// The query names a house that this place does not have.
-    lacking: bool,
+    house_missing: bool,
 }
 
 impl Index {
@@ -49,30 +49,30 @@ impl Index {
 
     pub fn answer(&self, text: &str) -> Answer {
         let (typed, spare) = (words::of(text), words::kinds_as_names(text));
-        let mut found: Vec<Found> =
-            self.names.keys().flat_map(|place| self.weigh(*place, &typed, &spare)).collect();
+        let mut found: Vec<Candidate> =
+            self.names.keys().flat_map(|place| self.match_place(*place, &typed, &spare)).collect();
         // Drop matches that score a whole word worse than the best.
         let best = found.iter().map(|one| one.score).max().unwrap_or(0);
         found.retain(|one| one.score > best - 4);
         found.sort_by_key(|one| (-one.score, one.place, one.house));
         let as_of = self.region.version.split('.').rev().collect::<Vec<_>>().join(".");
-        let sections: Vec<_> = found.iter().take(SHOWN).map(|one| self.section(one, &as_of)).collect();
+        let sections: Vec<_> = found.iter().take(RESULTS_MAX).map(|one| self.section(one, &as_of)).collect();
         let (outcome, summary) = match (found.as_slice(), sections.first()) {
-            ([first, ..], Some(shown)) if first.lacking => {
+            ([first, ..], Some(shown)) if first.house_missing => {
                 (Outcome::NoData, format!("Такого дома в ГАР нет. Есть: {}", shown.title))
             }
             ([_], Some(shown)) => (Outcome::Data, shown.title.clone()),
             (_, None) => (Outcome::NoData, format!("Такого адреса в ГАР на {as_of} нет")),
-            (all, _) if all.len() > SHOWN => (
+            (all, _) if all.len() > RESULTS_MAX => (
                 Outcome::Data,
-                format!("Подходит адресов: {}, показаны первые {SHOWN}. Уточните адрес", all.len()),
+                format!("Подходит адресов: {}, показаны первые {RESULTS_MAX}. Уточните адрес", all.len()),
             ),
             (all, _) => (Outcome::Data, format!("Подходит адресов: {}", all.len())),
         };
         Answer { outcome, summary, sections, ..Answer::default() }
     }
 
-    fn weigh(&self, place: u64, typed: &words::Words, spare: &[String]) -> Vec<Found> {
+    fn match_place(&self, place: u64, typed: &words::Words, spare: &[String]) -> Vec<Candidate> {
         let is_named = |word: &String| {
             spare.contains(word) || typed.words.iter().any(|typed| words::fit(typed, word) > 0)
         };
@@ -112,17 +112,17 @@ impl Index {
             let begins =
                 number.len() >= left.len() && number.iter().zip(&left).all(|(its, typed)| its == typed);
             let score = score + if number.len() == left.len() { 8 } else { 4 };
-            begins.then_some(Found { score, place, house: Some(*id), lacking: false })
+            begins.then_some(Candidate { score, place, house: Some(*id), house_missing: false })
         });
         let found: Vec<_> = houses.collect();
         if found.is_empty() {
-            vec![Found { score, place, house: None, lacking: !left.is_empty() }]
+            vec![Candidate { score, place, house: None, house_missing: !left.is_empty() }]
         } else {
             found
         }
     }
 
-    fn section(&self, found: &Found, as_of: &str) -> Section {
+    fn section(&self, found: &Candidate, as_of: &str) -> Section {
         let house = found.house.map(|id| (id, &self.region.houses[&id]));
         let parts: Vec<_> = house.into_iter().chain(self.chain(found.place)).collect();
         let names = parts.iter().rev().map(|(_, entry)| match entry.kind.trim_end_matches('.') {
@@ -136,7 +136,7 @@ impl Index {
             rows.extend(self.region.postcodes.get(id).map(|(_, code)| row("Индекс", format!("{code:06}"))));
             rows.push(row("Идентификатор в ГАР (ФИАС)", entry.guid.to_string()));
         }
-        if found.lacking {
+        if found.house_missing {
             rows.push(row("Дом", "с таким номером в реестре нет".to_owned()));
         }
         rows.push(row("Сведения на", as_of.to_owned()));

@@ -22,7 +22,7 @@ const KINDS: [&[&str]; 17] = [
     &["тер", "территория", "снт"],
 ];
 /// Stop words, which add nothing to the names and numbers around them.
-const IDLE: [&str; 20] = [
+const STOP_WORDS: [&str; 20] = [
     "россия",
     "рф",
     "российская",
@@ -46,7 +46,7 @@ const IDLE: [&str; 20] = [
 ];
 /// Words that name a part of a house. They are dropped with the following number, because flats are not
 /// imported.
-const WITHIN: [&str; 8] = ["кв", "квартира", "оф", "офис", "пом", "помещение", "ком", "комната"];
+const UNIT_WORDS: [&str; 8] = ["кв", "квартира", "оф", "офис", "пом", "помещение", "ком", "комната"];
 /// Ordinal suffixes dropped after a number, as in `1-я` (but not `40-летия`).
 const ENDINGS: [&str; 9] = ["я", "й", "ая", "ья", "ый", "ой", "ий", "го", "ти"];
 
@@ -72,12 +72,12 @@ fn letter(c: char) -> char {
 }
 
 /// Splits `д5к2` into `д`, `5`, `к`, `2`, and keeps `5а` and `5/1`.
-fn pieces(text: &str) -> Vec<String> {
+fn tokens(text: &str) -> Vec<String> {
     let plain: String = text.to_lowercase().chars().map(letter).collect();
-    let mut pieces: Vec<String> = Vec::new();
+    let mut tokens: Vec<String> = Vec::new();
     for word in plain.split(|c: char| !c.is_alphanumeric() && !matches!(c, '-' | '/')) {
         if kind(word).is_some() {
-            pieces.push(word.to_owned());
+            tokens.push(word.to_owned());
             continue;
         }
         let mut runs: Vec<String> = Vec::new();
@@ -100,22 +100,22 @@ fn pieces(text: &str) -> Vec<String> {
                 runs.push(joined);
             }
         }
-        pieces.extend(runs.into_iter().filter(|run| run != "/"));
+        tokens.extend(runs.into_iter().filter(|run| run != "/"));
     }
-    pieces
+    tokens
 }
 
 pub(super) fn of(text: &str) -> Words {
     let mut found = Words::default();
-    let mut pieces = pieces(text).into_iter().peekable();
+    let mut pieces = tokens(text).into_iter().peekable();
     while let Some(piece) = pieces.next() {
-        let ends = pieces.peek().is_none_or(|next| WITHIN.contains(&next.as_str()));
+        let ends = pieces.peek().is_none_or(|next| UNIT_WORDS.contains(&next.as_str()));
         let is_letter = piece.chars().count() == 1 && !is_number(&piece);
-        let may_be_kind = kind(&piece).is_some() || IDLE.contains(&piece.as_str());
+        let may_be_kind = kind(&piece).is_some() || STOP_WORDS.contains(&piece.as_str());
         let number = found.words.last_mut().filter(|last| last.ends_with(|c: char| c.is_ascii_digit()));
         if let Some(number) = number.filter(|_| is_letter && (ends || !may_be_kind)) {
             number.push_str(&piece);
-        } else if WITHIN.contains(&piece.as_str()) {
+        } else if UNIT_WORDS.contains(&piece.as_str()) {
             pieces.next_if(|next| is_number(next));
         } else if let Some(kind) = kind(&piece) {
             found.kinds.push(kind);
@@ -129,12 +129,12 @@ pub(super) fn of(text: &str) -> Words {
 /// The words of a place's name. A street may be called `Набережная`: then that is its name.
 pub(super) fn of_name(name: &str) -> Vec<String> {
     let words = of(name).words;
-    if words.is_empty() { pieces(name) } else { words }
+    if words.is_empty() { tokens(name) } else { words }
 }
 
 /// Returns the place types in a text that could also be names.
 pub(super) fn kinds_as_names(text: &str) -> Vec<String> {
-    pieces(text).into_iter().filter(|piece| kind(piece).is_some() && piece.chars().count() > 5).collect()
+    tokens(text).into_iter().filter(|piece| kind(piece).is_some() && piece.chars().count() > 5).collect()
 }
 
 /// Scores a typed word against a word of a name: 4 for equal, 2 for a prefix, 1 for one typo, 0 for no match.
@@ -146,12 +146,12 @@ pub(super) fn fit(typed: &str, word: &str) -> i32 {
     } else if word.starts_with(typed) {
         2
     } else {
-        i32::from(typed.chars().count() >= 5 && one_slip(typed, word))
+        i32::from(typed.chars().count() >= 5 && one_typo(typed, word))
     }
 }
 
 /// Returns true if the words differ by one wrong, missing or extra letter, or by two swapped letters.
-fn one_slip(typed: &str, word: &str) -> bool {
+fn one_typo(typed: &str, word: &str) -> bool {
     let same: usize =
         typed.chars().zip(word.chars()).take_while(|(a, b)| a == b).map(|(a, _)| a.len_utf8()).sum();
     let (typed, word) = (&typed[same..], &word[same..]);

@@ -1,6 +1,6 @@
 //! The address register: import, deltas, and looking up what people type.
 
-use crate::{trial, typed, value};
+use crate::{run_cli, trial, value};
 use okno_client::state::Outcome;
 use okno_data_kinds::{Kinds, Setup};
 use serde_json::json;
@@ -57,7 +57,7 @@ fn a_region_is_imported_found_as_people_type_it_and_kept_up_by_deltas() {
     let home = tempfile::tempdir().unwrap();
     let setup = Setup { addresses: Some(home.path().join("gar")), ..trial() };
     let kinds = Kinds::open(&setup).unwrap();
-    let ask = |text: &str| kinds.get("gar.address").unwrap().answer_here(&json!({ "text": text }));
+    let ask = |text: &str| kinds.get("gar.address").unwrap().answer_locally(&json!({ "text": text }));
     assert!(ask("Ленина").unwrap_err().to_string().contains("addresses import"));
 
     let places = [
@@ -111,8 +111,8 @@ fn a_region_is_imported_found_as_people_type_it_and_kept_up_by_deltas() {
             ("43/AS_ADDR_OBJ", "never read <".to_owned()),
         ],
     );
-    assert!(typed(&setup, &["addresses", "import", &whole, "--region", "44"]).1.is_err());
-    let (printed, _) = typed(&setup, &["addresses", "import", &whole, "--region", "42"]);
+    assert!(run_cli(&setup, &["addresses", "import", &whole, "--region", "44"]).1.is_err());
+    let (printed, _) = run_cli(&setup, &["addresses", "import", &whole, "--region", "42"]);
     assert_eq!(printed, "region 42 as of 2026.12.01: 10 places and streets, 9 houses\n");
 
     let first = ask("000123, Примерная обл., г. Примерск, ул. Ленина, д. 5, кв. 12").unwrap();
@@ -162,13 +162,13 @@ fn a_region_is_imported_found_as_people_type_it_and_kept_up_by_deltas() {
         ],
     );
     let damaged = archive(home.path(), "2026.12.08", &[("42/AS_HOUSES", "<HOUSE OBJECTID='x'/>".to_owned())]);
-    assert!(typed(&setup, &["addresses", "update", &damaged, &delta]).1.is_err());
+    assert!(run_cli(&setup, &["addresses", "update", &damaged, &delta]).1.is_err());
     assert_eq!(ask("Жукова 3").unwrap().outcome, Outcome::Data);
-    assert_eq!(typed(&setup, &["addresses", "update", &delta]).1, Ok(()));
+    assert_eq!(run_cli(&setup, &["addresses", "update", &delta]).1, Ok(()));
     assert_eq!(ask("Победы 4").unwrap().summary, "Примерная обл, г Примерск, ул Победы, д. 4");
     assert_eq!(
         [ask("Жукова 3"), ask("Ленина 5а")].map(|answer| answer.unwrap().outcome),
         [Outcome::NoData; 2]
     );
-    assert!(typed(&setup, &["addresses", "update", &delta]).0.starts_with("skipped"));
+    assert!(run_cli(&setup, &["addresses", "update", &delta]).0.starts_with("skipped"));
 }

@@ -115,7 +115,7 @@ fn no_data_is_an_answer_and_a_refusal_is_not_taken_for_it() {
 #[test]
 fn what_cannot_be_read_is_refused_and_never_becomes_an_answer() {
     let kinds = kinds();
-    for kind in kinds.iter().filter(|kind| kind.asks()) {
+    for kind in kinds.iter().filter(|kind| kind.can_request()) {
         let strange = kind.answer(&format!("<Else xmlns='{}'/>", kind.namespace()));
         assert!(matches!(strange, Err(Error::Unreadable(_))), "{}: {strange:?}", kind.code());
     }

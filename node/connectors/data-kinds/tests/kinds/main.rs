@@ -11,7 +11,7 @@ mod requests;
 mod schemas;
 
 use okno_client::state::Answer;
-use okno_data_kinds::{About, Error, Kinds, Setup, cli::Command};
+use okno_data_kinds::{Error, Kinds, MessageInfo, Setup, cli::Command};
 use std::path::{Path, PathBuf};
 
 fn shipped() -> PathBuf {
@@ -26,8 +26,8 @@ fn kinds() -> Kinds {
     Kinds::open(&trial()).unwrap()
 }
 
-fn about() -> About {
-    About { id: "1".to_owned(), now: "2026-12-01T07:00:00Z".parse().unwrap(), test: false }
+fn about() -> MessageInfo {
+    MessageInfo { id: "1".to_owned(), now: "2026-12-01T07:00:00Z".parse().unwrap(), test: false }
 }
 
 fn put(folder: &Path, name: &str, bytes: impl AsRef<[u8]>) {
@@ -37,13 +37,13 @@ fn put(folder: &Path, name: &str, bytes: impl AsRef<[u8]>) {
 }
 
 /// Runs an `okno-smev` subcommand and returns its output and result.
-fn typed(setup: &Setup, words: &[&str]) -> (String, Result<(), Error>) {
+fn run_cli(setup: &Setup, args: &[&str]) -> (String, Result<(), Error>) {
     #[derive(clap::Parser)]
     struct Line {
         #[command(subcommand)]
         command: Command,
     }
-    let line = <Line as clap::Parser>::try_parse_from(["okno-smev"].iter().chain(words)).unwrap();
+    let line = <Line as clap::Parser>::try_parse_from(["okno-smev"].iter().chain(args)).unwrap();
     let mut out = Vec::new();
     let ended = line.command.run(setup, &mut out);
     (String::from_utf8(out).unwrap(), ended)

@@ -1,6 +1,6 @@
 //! Tests rendering request fields as XML.
 
-use crate::{about, kinds, put, trial, typed};
+use crate::{about, kinds, put, run_cli, trial};
 use okno_data_kinds::{Error, Kinds, Setup};
 use serde_json::json;
 
@@ -21,10 +21,10 @@ fn the_six_queries_of_gis_gmp_are_those_that_its_schemas_took_byte_for_byte() {
 fn every_shipped_kind_makes_its_sample_and_those_of_our_own_form_are_checked() {
     let kinds = kinds();
     for kind in kinds.iter().filter(|kind| !kind.is_local()) {
-        let (printed, ended) = typed(&trial(), &["module", "try", kind.code()]);
+        let (printed, ended) = run_cli(&trial(), &["module", "try", kind.code()]);
         assert_eq!(ended, Ok(()), "{}", kind.code());
-        assert_eq!(printed.contains("not checked"), !kind.brings_schema(), "{printed}");
-        assert_eq!(kind.brings_schema(), kind.namespace().starts_with("urn://okno/"));
+        assert_eq!(printed.contains("not checked"), !kind.bundles_schema(), "{printed}");
+        assert_eq!(kind.bundles_schema(), kind.namespace().starts_with("urn://okno/"));
     }
     assert_eq!(kinds.iter().count(), 18);
     let result = kinds.get("mfc.result").unwrap();
@@ -131,7 +131,7 @@ fn a_template_that_never_ends_or_is_broken_is_stopped_and_named() {
         let kinds = Kinds::open(&Setup { modules: folder.path().to_owned(), ..trial() });
         kinds.and_then(|kinds| kinds.get("k").unwrap().request(&json!({}), &about())).unwrap_err().to_string()
     };
-    for (template, told) in [
+    for (template, expected) in [
         ("{% for a in range(9999) %}{% for b in range(9999) %}{% endfor %}{% endfor %}", "шагов"),
         ("{% for a in range(9999) %}{{ 'x' * 1000 }}{% endfor %}", "байт"),
         ("{% macro m() %}{{ m() }}{% endmacro %}{{ m() }}", "recursion"),
@@ -142,7 +142,7 @@ fn a_template_that_never_ends_or_is_broken_is_stopped_and_named() {
         ("<R xmlns='urn:other'/>", "should make R of urn:k"),
         ("<?xml version='1.0'?><R xmlns='urn:k'/>", "nothing around it"),
     ] {
-        let said = with(template);
-        assert!(said.contains(told), "{template}: {said}");
+        let output = with(template);
+        assert!(output.contains(expected), "{template}: {output}");
     }
 }

@@ -1,6 +1,6 @@
 //! Tests installing the government schemas and validating messages against them.
 
-use crate::{about, put, shipped, typed};
+use crate::{about, put, run_cli, shipped};
 use okno_data_kinds::{Error, Kinds, Setup};
 use serde_json::json;
 
@@ -16,7 +16,7 @@ fn schema(namespace: &str, body: &str) -> String {
 fn schemas_are_found_by_namespace_with_their_imports_and_what_is_missing_is_said() {
     let (from, home) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let setup = Setup { modules: shipped(), schemas: Some(home.path().join("schemas")), ..Setup::default() };
-    let install = || typed(&setup, &["schemas", "install", from.path().to_str().unwrap()]);
+    let install = || run_cli(&setup, &["schemas", "install", from.path().to_str().unwrap()]);
     let kinds = Kinds::open(&setup).unwrap();
     let ask = |ogrn| kinds.get("fns.egrul").unwrap().request(&json!({ "ogrn": ogrn }), &about());
     assert_eq!(ask("1020000000002"), Err(Error::SchemaMissing { namespace: EGRUL.to_owned() }));
@@ -50,7 +50,7 @@ fn schemas_are_found_by_namespace_with_their_imports_and_what_is_missing_is_said
     // The running connector takes it without a restart.
     assert!(ask("1020000000002").is_ok() && ask("<").is_ok(), "patterns of one type are alternatives");
     assert!(matches!(ask("102"), Err(Error::Invalid(_))));
-    let (listed, _) = typed(&setup, &["schemas", "list"]);
+    let (listed, _) = run_cli(&setup, &["schemas", "list"]);
     assert!(
         listed.contains(&format!("{EGRUL}: installed")) && listed.contains("4.0.5: NOT INSTALLED"),
         "{listed}"

@@ -45,7 +45,7 @@ impl HttpsConnector {
 impl Handler for HttpsConnector {
     async fn handle(&self, message: Message, _work: Work) -> Verdict {
         match self.exchange.post(&message).await {
-            Ok(answer) => judge(answer),
+            Ok(answer) => verdict_for(answer),
             Err(fault) => {
                 tracing::info!(message = message.id, %fault, "the service did not answer as it should");
                 Verdict::fail(fault.to_string())
@@ -55,16 +55,18 @@ impl Handler for HttpsConnector {
 }
 
 /// Maps a response to a verdict.
-fn judge(Answer { status, retry_after, body }: Answer) -> Verdict {
-    let said = format!("HTTP {}, {} bytes", status.as_u16(), body.len());
+fn verdict_for(Answer { status, retry_after, body }: Answer) -> Verdict {
+    let summary = format!("HTTP {}, {} bytes", status.as_u16(), body.len());
     let some = |body: Bytes| (!body.is_empty()).then_some(body);
     match status {
-        status if status.is_success() => Verdict::complete(said, body),
+        status if status.is_success() => Verdict::complete(summary, body),
         StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_EARLY | StatusCode::TOO_MANY_REQUESTS => {
-            Verdict::Fail { reason: said, retry_after, body: some(body) }
+            Verdict::Fail { reason: summary, retry_after, body: some(body) }
         }
-        status if status.is_server_error() => Verdict::Fail { reason: said, retry_after, body: some(body) },
-        _ => Verdict::Reject { reason: said, body: some(body) },
+        status if status.is_server_error() => {
+            Verdict::Fail { reason: summary, retry_after, body: some(body) }
+        }
+        _ => Verdict::Reject { reason: summary, body: some(body) },
     }
 }
 
@@ -85,7 +87,7 @@ mod tests {
             retry_after: Some(Duration::from_secs(7)),
             body: b"x".as_slice().into(),
         };
-        let kind = |status| match judge(of(status)) {
+        let kind = |status| match verdict_for(of(status)) {
             Verdict::Complete { .. } => "complete",
             Verdict::Fail { retry_after: Some(_), .. } => "fail later",
             Verdict::Fail { .. } => "fail",

@@ -4,7 +4,7 @@
 //! The body is not a text template but a table whose values are filled in and then encoded as JSON or a form.
 //! Values in the URL are percent-encoded. A message's text therefore cannot add a field or a recipient.
 
-use super::{Letter, SAID_MAX, Taken, authorities, line, secret, time};
+use super::{Accepted, Notice, REPLY_QUOTE_MAX, authorities, one_line, secret, time};
 use crate::{
     https::{
         exchange::{Answer, Exchange, IDEMPOTENCY_KEY},
@@ -45,8 +45,8 @@ pub(super) struct GatewayV1 {
     json: Option<Value>,
     form: Option<BTreeMap<String, String>>,
     #[serde(default)]
-    success: Sign,
-    rejected: Option<Vec<Sign>>,
+    success: ReplyPattern,
+    rejected: Option<Vec<ReplyPattern>>,
     connect_ms: Option<u64>,
     answer_ms: Option<u64>,
     proxy: Option<String>,
@@ -56,7 +56,7 @@ pub(super) struct GatewayV1 {
 /// A pattern for gateway responses; all given conditions must hold.
 #[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-struct Sign {
+struct ReplyPattern {
     /// Matching HTTP statuses. If empty, success needs any 2xx, and a rejection matches any status.
     status: Vec<u16>,
     /// A JSON pointer, such as `/messages/0/status`, to a value that must exist and not be null.
@@ -81,8 +81,8 @@ pub(super) struct Gateway {
     headers: Vec<(HeaderName, String)>,
     body: Body,
     secret: Option<String>,
-    success: Sign,
-    rejected: Vec<Sign>,
+    success: ReplyPattern,
+    rejected: Vec<ReplyPattern>,
 }
 
 impl Gateway {
@@ -128,12 +128,13 @@ impl Gateway {
             }
             headers.push((name.parse().with_context(|| format!("gateway.headers.{name}"))?, value));
         }
-        let rejected =
-            file.rejected.unwrap_or_else(|| vec![Sign { status: vec![400, 422], ..Sign::default() }]);
+        let rejected = file
+            .rejected
+            .unwrap_or_else(|| vec![ReplyPattern { status: vec![400, 422], ..ReplyPattern::default() }]);
         file.success.check("gateway.success")?;
-        for sign in &rejected {
-            sign.check("gateway.rejected")?;
-            if sign.status.is_empty() && sign.field.is_none() && sign.contains.is_none() {
+        for pattern in &rejected {
+            pattern.check("gateway.rejected")?;
+            if pattern.status.is_empty() && pattern.field.is_none() && pattern.contains.is_none() {
                 bail!("gateway.rejected: expected status, field or contains in each");
             }
         }
@@ -160,49 +161,49 @@ impl Gateway {
             success: file.success,
             rejected,
         };
-        gateway.rehearse().map(|()| gateway)
+        gateway.check_template().map(|()| gateway)
     }
 
     /// Builds sample requests, so that a faulty template is reported at startup rather than with the first
     /// notice.
-    fn rehearse(&self) -> Result<()> {
-        let shown = |to: &str, text: &str| {
-            let letter = Letter {
+    fn check_template(&self) -> Result<()> {
+        let sample = |to: &str, text: &str| {
+            let notice = Notice {
                 id: "1.n1".into(),
                 to: to.into(),
                 subject: String::new(),
                 text: text.into(),
                 attachment: None,
             };
-            let (head, body) = self.request(&letter).context("gateway")?.into_parts();
+            let (head, body) = self.request(&notice).context("gateway")?.into_parts();
             anyhow::Ok((head.uri, head.headers, body))
         };
-        let usual = shown("+79000000000", "a")?;
-        if usual == shown("+79000000001", "a")? || usual == shown("+79000000000", "b")? {
+        let usual = sample("+79000000000", "a")?;
+        if usual == sample("+79000000001", "a")? || usual == sample("+79000000000", "b")? {
             bail!("gateway: expected {{text}}, and {{to}} or {{digits}}, in url, json or form");
         }
         Ok(())
     }
 
-    pub async fn send(&self, letter: &Letter) -> Result<Taken, Verdict> {
-        let digits = letter.to.strip_prefix('+').unwrap_or("");
+    pub async fn send(&self, notice: &Notice) -> Result<Accepted, Verdict> {
+        let digits = notice.to.strip_prefix('+').unwrap_or("");
         if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
             return Err(Verdict::reject("expected one number such as +79000000000"));
         }
-        let request = self.request(letter).map_err(|error| Verdict::reject(format!("{error:#}")))?;
-        let answer = self.exchange.send(request.map(Full::new), &letter.id).await;
+        let request = self.request(notice).map_err(|error| Verdict::reject(format!("{error:#}")))?;
+        let answer = self.exchange.send(request.map(Full::new), &notice.id).await;
         let Answer { status, retry_after, body } =
             answer.map_err(|fault| Verdict::fail(format!("gateway: {fault}")))?;
         let reply = String::from_utf8_lossy(&body);
         let taken = (status.is_success() || !self.success.status.is_empty())
             && self.success.fits(status.as_u16(), &reply);
-        let never = self.rejected.iter().any(|sign| sign.fits(status.as_u16(), &reply));
+        let never = self.rejected.iter().any(|pattern| pattern.fits(status.as_u16(), &reply));
         let reply = self.without_secret(&reply);
-        let reason = line(&format!("HTTP {} {reply}", status.as_u16()), SAID_MAX);
+        let reason = one_line(&format!("HTTP {} {reply}", status.as_u16()), REPLY_QUOTE_MAX);
         let reply: String = reply.chars().take(REPLY_MAX).collect();
         // Many gateways return 200 even for errors.
         if taken && !never {
-            return Ok(Taken { summary: reason, reply });
+            return Ok(Accepted { summary: reason, reply });
         }
         let body = (!reply.is_empty()).then(|| Bytes::from(reply));
         Err(if never {
@@ -223,8 +224,8 @@ impl Gateway {
         forms.fold(reply.to_owned(), |reply, form| reply.replace(form, "***"))
     }
 
-    fn request(&self, letter: &Letter) -> Result<Request<Bytes>> {
-        let plain = |template: &str| self.fill(template, letter, str::to_owned);
+    fn request(&self, notice: &Notice) -> Result<Request<Bytes>> {
+        let plain = |template: &str| self.fill(template, notice, str::to_owned);
         let body = match &self.body {
             Body::None => String::new(),
             Body::Json(json) => filled(json, &plain)?.to_string(),
@@ -236,7 +237,7 @@ impl Gateway {
             }
         };
         // Also encode non-ASCII characters that are written in the configured URL.
-        let target = self.fill(&self.target, letter, percent)?;
+        let target = self.fill(&self.target, notice, percent)?;
         let target = target
             .chars()
             .map(|one| if one.is_ascii_graphic() { one.into() } else { percent(&one.to_string()) });
@@ -245,7 +246,7 @@ impl Gateway {
             .uri(target.collect::<String>())
             .header(header::HOST, self.host.clone())
             .header(header::CONNECTION, "close")
-            .header(IDEMPOTENCY_KEY, &letter.id)
+            .header(IDEMPOTENCY_KEY, &notice.id)
             .body(Bytes::from(body))?;
         for (name, value) in &self.headers {
             let value = HeaderValue::from_str(&plain(value)?).with_context(|| format!("header {name}"))?;
@@ -255,16 +256,16 @@ impl Gateway {
     }
 
     /// Fills the placeholders of a value in one pass, so that substituted text is never expanded again.
-    fn fill(&self, template: &str, letter: &Letter, encode: fn(&str) -> String) -> Result<String> {
+    fn fill(&self, template: &str, notice: &Notice, encode: fn(&str) -> String) -> Result<String> {
         let mut parts = template.split('{');
         let mut text = parts.next().unwrap_or("").to_owned();
         for part in parts {
             let (name, rest) = part.split_once('}').unwrap_or((part, ""));
             text.push_str(&encode(match name {
-                "to" => &letter.to,
-                "digits" => letter.to.trim_start_matches('+'),
-                "text" => &letter.text,
-                "id" => &letter.id,
+                "to" => &notice.to,
+                "digits" => notice.to.trim_start_matches('+'),
+                "text" => &notice.text,
+                "id" => &notice.id,
                 "secret" => self.secret.as_deref().context("{secret} needs secret_file")?,
                 _ => {
                     return Err(anyhow!(
@@ -303,7 +304,7 @@ fn percent(text: &str) -> String {
     text.bytes().map(one).collect()
 }
 
-impl Sign {
+impl ReplyPattern {
     fn check(&self, key: &str) -> Result<()> {
         match &self.field {
             Some(field) if !field.starts_with('/') => {

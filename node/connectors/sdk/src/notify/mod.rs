@@ -28,7 +28,7 @@ const SECRET_MAX: u64 = 4_096;
 /// Maximum length of a subject in characters; longer ones are truncated.
 const SUBJECT_MAX: usize = 250;
 /// Maximum characters of a server's reply quoted in a reason.
-const SAID_MAX: usize = 200;
+const REPLY_QUOTE_MAX: usize = 200;
 /// The system CA bundle of Debian and its derivatives.
 const SYSTEM_CA: &str = "/etc/ssl/certs/ca-certificates.crt";
 
@@ -48,9 +48,9 @@ pub struct Settings {
 }
 
 /// The handler that sends each notice by e-mail or SMS.
-pub struct Notifier(Way);
+pub struct Notifier(Transport);
 
-enum Way {
+enum Transport {
     Mail(Box<smtp::Smtp>),
     Sms(Box<gateway::Gateway>),
 }
@@ -62,19 +62,19 @@ pub fn load(path: &Path) -> Result<Settings> {
         let FileV1 { okno, connector, smtp, gateway } =
             toml::from_str(&okno_client::text::read_text(path, FILE_MAX)?)?;
         let folder = path.parent().unwrap_or(Path::new(""));
-        let way = match (smtp, gateway) {
-            (Some(smtp), None) => Way::Mail(Box::new(smtp::Smtp::new(smtp, folder)?)),
-            (None, Some(gateway)) => Way::Sms(Box::new(gateway::Gateway::new(gateway, folder)?)),
+        let transport = match (smtp, gateway) {
+            (Some(smtp), None) => Transport::Mail(Box::new(smtp::Smtp::new(smtp, folder)?)),
+            (None, Some(gateway)) => Transport::Sms(Box::new(gateway::Gateway::new(gateway, folder)?)),
             _ => bail!("expected either [smtp] or [gateway]: one process works for one channel"),
         };
-        Ok(Settings { attachment: Attachment::of(okno, connector, folder)?, notifier: Notifier(way) })
+        Ok(Settings { attachment: Attachment::of(okno, connector, folder)?, notifier: Notifier(transport) })
     };
     read().with_context(|| path.display().to_string())
 }
 
 /// The body of a notice message: the recipient, the templates and the facts to fill in.
 #[derive(Deserialize)]
-struct Order {
+struct NoticeRequest {
     to: String,
     subject: String,
     text: String,
@@ -96,7 +96,7 @@ fn from_base64<'de, D: serde::Deserializer<'de>>(from: D) -> Result<Vec<u8>, D::
 }
 
 /// A rendered notice, ready to send.
-struct Letter {
+struct Notice {
     id: String,
     to: String,
     /// The subject, as a single line.
@@ -106,22 +106,22 @@ struct Letter {
 }
 
 /// A server's confirmation that it accepted a notice.
-struct Taken {
+struct Accepted {
     /// A one-line summary of the reply.
     summary: String,
     /// The server's reply.
     reply: String,
 }
 
-impl Order {
-    fn fill(self, id: String) -> Result<Letter, okno_templates::Error> {
+impl NoticeRequest {
+    fn fill(self, id: String) -> Result<Notice, okno_templates::Error> {
         let subject = okno_templates::render_text(&self.subject, &self.facts)?;
         let text = okno_templates::render_text(&self.text, &self.facts)?;
         let text = text.trim().chars().filter(|letter| !letter.is_control() || matches!(letter, '\n' | '\t'));
-        Ok(Letter {
+        Ok(Notice {
             id,
             to: self.to,
-            subject: line(&subject, SUBJECT_MAX),
+            subject: one_line(&subject, SUBJECT_MAX),
             text: text.collect(),
             attachment: self.attachment,
         })
@@ -131,7 +131,7 @@ impl Order {
 impl Notifier {
     /// Sends a fixed test message to check the settings.
     pub async fn trial(&self, to: &str) -> Verdict {
-        self.send(Letter {
+        self.send(Notice {
             id: format!("{}.trial", okno_client::new_request_id()),
             to: to.to_owned(),
             subject: "МФЦ: проверка уведомлений".to_owned(),
@@ -141,13 +141,13 @@ impl Notifier {
         .await
     }
 
-    async fn send(&self, letter: Letter) -> Verdict {
+    async fn send(&self, letter: Notice) -> Verdict {
         let sent = match &self.0 {
-            Way::Mail(smtp) => smtp.send(&letter).await,
-            Way::Sms(gateway) => gateway.send(&letter).await,
+            Transport::Mail(smtp) => smtp.send(&letter).await,
+            Transport::Sms(gateway) => gateway.send(&letter).await,
         };
         match sent {
-            Ok(Taken { summary, reply }) => {
+            Ok(Accepted { summary, reply }) => {
                 let answer = json!({ "subject": letter.subject, "text": letter.text, "reply": reply });
                 Verdict::complete(summary, answer.to_string())
             }
@@ -162,13 +162,13 @@ impl Notifier {
 impl Handler for Notifier {
     async fn handle(&self, message: Message, _work: Work) -> Verdict {
         let own = match self.0 {
-            Way::Mail(_) => "mail",
-            Way::Sms(_) => "sms",
+            Transport::Mail(_) => "mail",
+            Transport::Sms(_) => "sms",
         };
         if message.kind != own {
             return Verdict::reject(format!("this connector sends {own}, not {}", message.kind));
         }
-        let Ok(order) = serde_json::from_slice::<Order>(&message.body) else {
+        let Ok(order) = serde_json::from_slice::<NoticeRequest>(&message.body) else {
             return Verdict::reject("the body is no order of a notice");
         };
         match tokio::task::spawn_blocking(move || order.fill(message.id)).await {
@@ -181,7 +181,7 @@ impl Handler for Notifier {
 }
 
 /// Collapses a text to one line of at most `most` characters, so that it cannot inject a header.
-fn line(text: &str, most: usize) -> String {
+fn one_line(text: &str, most: usize) -> String {
     let words = text.split(|letter: char| letter.is_whitespace() || letter.is_control());
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ").chars().take(most).collect()
 }

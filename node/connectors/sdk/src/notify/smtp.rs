@@ -8,7 +8,7 @@
 //!
 //! The commands are sent one by one, because lettre's transport does not report which one was refused.
 
-use super::{Letter, SAID_MAX, Taken, authorities, line, secret, time};
+use super::{Accepted, Notice, REPLY_QUOTE_MAX, authorities, one_line, secret, time};
 use crate::{https::exchange::certificates, message::Verdict};
 use anyhow::{Context as _, Result, bail};
 use lettre::{
@@ -118,27 +118,27 @@ impl Smtp {
             tls,
             starttls,
             credentials,
-            from: Mailbox::new(file.from_name.map(|name| line(&name, NAME_MAX)), from),
+            from: Mailbox::new(file.from_name.map(|name| one_line(&name, NAME_MAX)), from),
             reply_to: file.reply_to.map(|text| own("smtp.reply_to", &text)).transpose()?,
             hello: ClientId::Domain(hello),
             within: time("smtp.within_ms", file.within_ms.unwrap_or(60_000))?,
         })
     }
 
-    pub async fn send(&self, letter: &Letter) -> Result<Taken, Verdict> {
+    pub async fn send(&self, letter: &Notice) -> Result<Accepted, Verdict> {
         let to = address(&letter.to).ok_or_else(|| Verdict::reject("mail cannot go to such an address"))?;
         let mail = self
             .compose(letter, &to)
             .map_err(|error| Verdict::reject(format!("no letter comes of it: {error}")))?;
         let late = |_| Verdict::fail(format!("the mail server has not taken it within {:?}", self.within));
-        let (mut connection, taken) = timeout(self.within, self.talk(to, &mail)).await.map_err(late)??;
+        let (mut connection, taken) = timeout(self.within, self.deliver(to, &mail)).await.map_err(late)??;
         let _gone = timeout(QUIT_WITHIN, connection.quit()).await;
         Ok(taken)
     }
 
     /// Builds the e-mail. The recipient has no display name, so user input appears only in the subject and
     /// the text.
-    fn compose(&self, letter: &Letter, to: &Address) -> Result<Vec<u8>, lettre::error::Error> {
+    fn compose(&self, letter: &Notice, to: &Address) -> Result<Vec<u8>, lettre::error::Error> {
         let id: String =
             letter.id.chars().filter(|one| one.is_ascii_alphanumeric() || ".-".contains(*one)).collect();
         let automatic = HeaderName::new_from_ascii_str("Auto-Submitted");
@@ -162,12 +162,12 @@ impl Smtp {
         let content = Body::new_with_encoding(file.content.clone(), ContentTransferEncoding::Base64);
         let content = content.unwrap_or_else(Body::new);
         let media_type = ContentType::parse(&file.media_type).unwrap_or(ContentType::TEXT_PLAIN);
-        let file = Attachment::new(line(&file.name, NAME_MAX)).body(content, media_type);
+        let file = Attachment::new(one_line(&file.name, NAME_MAX)).body(content, media_type);
         Ok(builder.multipart(MultiPart::mixed().singlepart(text).singlepart(file))?.formatted())
     }
 
-    async fn talk(&self, to: Address, mail: &[u8]) -> Result<(AsyncSmtpConnection, Taken), Verdict> {
-        let ours = |what: &'static str| move |error: Error| Verdict::fail(said(what, &error));
+    async fn deliver(&self, to: Address, mail: &[u8]) -> Result<(AsyncSmtpConnection, Accepted), Verdict> {
+        let ours = |what: &'static str| move |error: Error| Verdict::fail(describe(what, &error));
         let server = (self.host.as_str(), self.port);
         let connection =
             AsyncSmtpConnection::connect_tokio1(server, None, &self.hello, self.tls.clone(), None);
@@ -195,12 +195,12 @@ impl Smtp {
         connection
             .command(Rcpt::new(to, Vec::new()))
             .await
-            .map_err(|error| judge("the recipient", &error))?;
+            .map_err(|error| verdict_for("the recipient", &error))?;
         connection.command(Data).await.map_err(ours("the letter"))?;
-        let response = connection.message(mail).await.map_err(|error| judge("the letter", &error))?;
+        let response = connection.message(mail).await.map_err(|error| verdict_for("the letter", &error))?;
         let reply = format!("{} {}", response.code(), response.message().collect::<Vec<_>>().join(" "));
-        let reply = line(&reply, SAID_MAX);
-        Ok((connection, Taken { summary: reply.clone(), reply }))
+        let reply = one_line(&reply, REPLY_QUOTE_MAX);
+        Ok((connection, Accepted { summary: reply.clone(), reply }))
     }
 }
 
@@ -216,22 +216,22 @@ fn address(text: &str) -> Option<Address> {
     Address::new(user, domain).ok()
 }
 
-fn said(what: &str, error: &Error) -> String {
-    format!("SMTP, {what}: {}", line(&error.to_string(), SAID_MAX))
+fn describe(what: &str, error: &Error) -> String {
+    format!("SMTP, {what}: {}", one_line(&error.to_string(), REPLY_QUOTE_MAX))
 }
 
 /// Maps an SMTP error to a verdict. Servers often report problems with the sender only at the recipient step,
 /// so these are retried: authentication (RFC 4954), policy (5.7.x of RFC 3463) and relaying, which may have
 /// no code.
-fn judge(what: &str, error: &Error) -> Verdict {
-    let reason = said(what, error);
+fn verdict_for(what: &str, error: &Error) -> Verdict {
+    let reason = describe(what, error);
     let code = error.status().map(|code| code.to_string()).unwrap_or_default();
     let lower = reason.to_lowercase();
     let words: Vec<_> = lower.split(' ').filter(|word| !word.contains('@')).collect();
     let about_us = code.starts_with("53")
-        || words
-            .iter()
-            .any(|word| ["5.7.", "relay", "sender", "authenticat"].iter().any(|sign| word.starts_with(sign)));
+        || words.iter().any(|word| {
+            ["5.7.", "relay", "sender", "authenticat"].iter().any(|prefix| word.starts_with(prefix))
+        });
     // An unknown mailbox or host, or a bad address, is permanent whatever the text says ("unknown in relay
     // recipient table").
     let about_them = words.iter().any(|word| ["5.1.1", "5.1.2", "5.1.3"].contains(word));

@@ -18,7 +18,7 @@ use std::{
 };
 use tokio::time::Instant;
 
-const LOOK_EVERY: Duration = Duration::from_millis(200);
+const POLL_EVERY: Duration = Duration::from_millis(200);
 /// Time limit for Asterisk to pick up a file, which it does at once if it is running.
 const TAKEN_WITHIN: Duration = Duration::from_secs(20);
 /// Time limit for a call. Ringing and playing the message twice take a minute and a half.
@@ -46,13 +46,13 @@ pub struct Dialler {
 
 /// The body of a call message: the number, the occasion and the case's facts.
 #[derive(Deserialize)]
-struct Order {
+struct CallRequest {
     to: String,
     occasion: String,
     facts: BTreeMap<String, String>,
 }
 
-impl Order {
+impl CallRequest {
     /// Renders the call file. Returns `None` if the number or the occasion is invalid.
     fn call_file(&self) -> Option<String> {
         let digits = self
@@ -60,18 +60,18 @@ impl Order {
             .strip_prefix("+7")
             .filter(|rest| rest.len() == 10 && rest.bytes().all(|byte| byte.is_ascii_digit()))?;
         let fact = |name: &str| self.facts.get(name).map_or("", String::as_str);
-        let say = Speech::news(&self.occasion, fact("number"), fact("until"))?.list();
+        let recordings = Speech::news(&self.occasion, fact("number"), fact("until"))?.list();
         Some(format!(
             "Channel: Local/7{digits}@okno-dial/n\nWaitTime: {RING_SECONDS}\nMaxRetries: 0\nContext: okno-news\nExtension: s\n\
-             Priority: 1\nSetvar: OKNO_SAY={say}\nArchive: yes\n"
+             Priority: 1\nSetvar: OKNO_SAY={recordings}\nArchive: yes\n"
         ))
     }
 }
 
 /// A file in `outgoing`.
-struct Placed(PathBuf);
+struct SpooledCall(PathBuf);
 
-impl Placed {
+impl SpooledCall {
     /// Returns true if the file exists and Asterisk has not started dialling.
     fn waits(&self) -> bool {
         fs::read_to_string(&self.0).is_ok_and(|text| !text.contains("StartRetry:"))
@@ -83,7 +83,7 @@ impl Placed {
     }
 }
 
-impl Drop for Placed {
+impl Drop for SpooledCall {
     fn drop(&mut self) {
         if self.waits() {
             self.take_back();
@@ -117,7 +117,7 @@ impl Dialler {
             fs::write(&draft, text)?;
             fs::rename(&draft, &placed)?;
         }
-        let (placed, begun) = (Placed(placed), Instant::now());
+        let (placed, begun) = (SpooledCall(placed), Instant::now());
         while begun.elapsed() < ENDED_WITHIN && !(begun.elapsed() > TAKEN_WITHIN && placed.waits()) {
             // The line is added after the file was moved.
             let ended = fs::read_to_string(&done).unwrap_or_default();
@@ -127,7 +127,7 @@ impl Dialler {
                 fs::remove_file(&done)?;
                 return Ok(Some(status.to_owned()));
             }
-            tokio::time::sleep(LOOK_EVERY).await;
+            tokio::time::sleep(POLL_EVERY).await;
         }
         placed.take_back();
         Ok(None)
@@ -141,7 +141,8 @@ fn not_rung(reason: &str) -> Verdict {
 
 impl Handler for Dialler {
     async fn handle(&self, message: Message, _work: Work) -> Verdict {
-        let order = serde_json::from_slice::<Order>(&message.body).ok().filter(|_| message.kind == "call");
+        let order =
+            serde_json::from_slice::<CallRequest>(&message.body).ok().filter(|_| message.kind == "call");
         let Some(text) = order.and_then(|order| order.call_file()) else {
             return Verdict::reject("the message is no order of a call");
         };

@@ -23,7 +23,7 @@ use tokio::{
 /// A form has five short fields.
 const FORM_BYTES_MAX: usize = 1_024;
 /// Limit on callers waiting for the cluster at once; others are asked to call later.
-const ASKING_MAX: usize = 256;
+const CALLERS_MAX: usize = 256;
 /// Time limit for the cluster's response, after which a caller would hang up. The dial plan waits slightly
 /// longer.
 const ANSWER_WITHIN: Duration = Duration::from_secs(6);
@@ -34,9 +34,9 @@ struct Menu {
 }
 
 /// The dial plan's next step (`told`, `choose`, `again`, `stop` or `away`) and the recordings to play first.
-type Said = (&'static str, Speech);
+type MenuReply = (&'static str, Speech);
 
-fn line((result, speech): Said) -> String {
+fn line((result, speech): MenuReply) -> String {
     format!("{result}|{}", speech.list())
 }
 
@@ -57,7 +57,7 @@ impl Form {
 }
 
 impl Menu {
-    async fn ask<C: Call>(&self, request: C) -> Result<C::Response, Said> {
+    async fn query<C: Call>(&self, request: C) -> Result<C::Response, MenuReply> {
         let away = || ("away", Speech::of("away"));
         let _room = self.room.try_acquire().map_err(|_| away())?;
         let answer = tokio::time::timeout(ANSWER_WITHIN, self.client.call(request)).await;
@@ -82,8 +82,11 @@ impl Menu {
 async fn case(State(menu): State<Arc<Menu>>, body: Bytes) -> String {
     let form = Form::of(&body);
     let receipt = Some(v1::Receipt { number: form.get("number"), code: form.get("code") });
-    let answer = menu.ask(v1::GetCaseByTelephoneRequest { read: None, caller: form.caller(), receipt }).await;
-    line(answer.map_or_else(|said| said, |answer| ("told", Speech::state(&answer.case.unwrap_or_default()))))
+    let answer =
+        menu.query(v1::GetCaseByTelephoneRequest { read: None, caller: form.caller(), receipt }).await;
+    line(
+        answer.map_or_else(|reply| reply, |answer| ("told", Speech::state(&answer.case.unwrap_or_default()))),
+    )
 }
 
 /// Serves the caller's own cases. The form has `caller`, `call` and `code`, and `key` once the caller has
@@ -91,9 +94,9 @@ async fn case(State(menu): State<Arc<Menu>>, body: Bytes) -> String {
 async fn cases(State(menu): State<Arc<Menu>>, body: Bytes) -> String {
     let form = Form::of(&body);
     let request = v1::ListCallerCasesRequest { read: None, caller: form.caller(), code: form.get("code") };
-    let v1::ListCallerCasesResponse { cases, more, .. } = match menu.ask(request).await {
+    let v1::ListCallerCasesResponse { cases, more, .. } = match menu.query(request).await {
         Ok(answer) => answer,
-        Err(said) => return line(said),
+        Err(reply) => return line(reply),
     };
     let chosen = form.get("key").parse::<usize>().ok().and_then(|key| cases.get(key.checked_sub(1)?));
     line(match (chosen, &cases[..]) {
@@ -107,7 +110,7 @@ async fn cases(State(menu): State<Arc<Menu>>, body: Bytes) -> String {
 pub fn serve(client: okno_client::Settings, listen: SocketAddr, check: bool) -> Result<()> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.context("starting the network")?.block_on(async {
-        let menu = Menu { client: Client::new(client)?, room: Semaphore::new(ASKING_MAX) };
+        let menu = Menu { client: Client::new(client)?, room: Semaphore::new(CALLERS_MAX) };
         if check {
             return Ok(());
         }

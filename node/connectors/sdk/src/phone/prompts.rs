@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn the_list_of_prompts_has_all_that_is_played_and_nothing_else() {
-        let mut said = vec![PLAN.to_owned(), include_str!("menu.rs").replace("Speech::of(\"", " okno/")];
+        let mut spoken = vec![PLAN.to_owned(), include_str!("menu.rs").replace("Speech::of(\"", " okno/")];
         for (state, day) in (0..16).cycle().zip(1..=31) {
             for (outcome, passed) in [(CaseOutcome::Refusal, true), (CaseOutcome::Unspecified, false)] {
                 let day = format!("2026-03-{day:02}");
@@ -141,13 +141,13 @@ mod tests {
                     keep_until: day,
                     ..Default::default()
                 };
-                said.extend([Speech::state(&case).list(), Speech::choice(&[case], true).list()]);
+                spoken.extend([Speech::state(&case).list(), Speech::choice(&[case], true).list()]);
             }
             let news =
                 |occasion| Speech::news(occasion, "", &format!("{day:02}.12.2026")).expect("known").list();
-            said.extend(OCCASIONS.map(news));
+            spoken.extend(OCCASIONS.map(news));
         }
-        let words = said
+        let words = spoken
             .iter()
             .flat_map(|text| text.split(|letter: char| !letter.is_alphanumeric() && !"/-".contains(letter)));
         let played: BTreeSet<_> = words.filter(|word| word.starts_with("okno/")).collect();
@@ -160,9 +160,9 @@ mod tests {
 
     #[test]
     fn nothing_but_digits_gets_into_a_name() {
-        let said = Speech::news("ready", "1${X}\n18", "16.03.2026").expect("known").list();
+        let spoken = Speech::news("ready", "1${X}\n18", "16.03.2026").expect("known").list();
         assert_eq!(
-            said,
+            spoken,
             "okno/case-ending&digits/1&digits/8&okno/news-ready&okno/kept-until&okno/day-16&digits/mon-2"
         );
         assert_eq!(Speech::news("issued", "", "32.13.2026").expect("known").list(), "okno/news-issued");

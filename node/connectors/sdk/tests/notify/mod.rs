@@ -77,7 +77,7 @@ async fn a_real_server_delivers_what_the_case_is_told_was_sent() {
     let starttls = mailer(&exim, PASSWORD, &[]);
     let sent =
         told(&send(&starttls, "mail", "anna@example.test", "Здравствуйте, {{ name }}!\nГотово.").await);
-    let letter = exim.letters(1).await.remove(0);
+    let letter = exim.emails(1).await.remove(0);
     let subject =
         "Дело 420 0000 0017: Образцова \"Анна\" &to=1 {secret} {{ 2 }} Bcc: other@example.test . QUIT";
     assert_eq!((letter.read("Subject").as_str(), sent["subject"].as_str()), (subject, Some(subject)));
@@ -98,7 +98,7 @@ async fn a_real_server_delivers_what_the_case_is_told_was_sent() {
     let tls = mailer(&exim, PASSWORD, &[("security", "'tls'"), ("port", &exim.tls.to_string())]);
     is(&send(&tls, "mail", "anna@пример.test", "Готово").await, "complete", "250");
     is(&send(&tls, "mail", "анна@example.test", "Готово").await, "complete", "250");
-    let letters = exim.letters(3).await;
+    let letters = exim.emails(3).await;
     assert!(letters.iter().any(|letter| letter.read("To") == "anna@xn--e1afmkfd.test"), "{letters:?}");
     assert!(letters.iter().any(|letter| letter.0.contains("\nTo: анна@example.test\n")), "{letters:?}");
     for letter in &letters {
@@ -154,9 +154,9 @@ async fn a_refusal_of_the_proxy_is_a_failure_and_the_gateway_gets_nothing() {
     let notifier = texter(&gateway, "/", &[("proxy", &url)]).expect("a good file");
     let verdict = send(&notifier, "sms", "+79000000000", "a").await;
     assert!(matches!(verdict, Verdict::Fail { .. }), "{verdict:?}");
-    let connect = proxy.asked().pop().expect("a request");
+    let connect = proxy.requests().pop().expect("a request");
     assert!(connect.head.starts_with(&format!("CONNECT 127.0.0.1:{} ", gateway.port)), "{connect:?}");
-    assert!(gateway.asked().is_empty());
+    assert!(gateway.requests().is_empty());
 }
 
 #[tokio::test]
@@ -166,7 +166,7 @@ async fn a_text_stays_one_value_in_json_in_a_form_and_in_an_address() {
     let through = async |path: &str, changes: &[(&str, &str)]| {
         let notifier = texter(&gateway, path, changes).expect("a good file");
         assert_eq!(told(&send(&notifier, "sms", "+79000000000", "{{ name }}").await)["text"], text);
-        gateway.asked().pop().expect("a request")
+        gateway.requests().pop().expect("a request")
     };
     let asked = through("/v1/send", &[]).await;
     assert!(asked.head.starts_with("POST /v1/send HTTP/1.1\r\n"), "{asked:?}");
@@ -245,7 +245,7 @@ async fn a_gateway_is_believed_by_its_certificate() {
     // The system CAs do not trust this gateway, so it receives neither the key nor the number.
     let stranger = connector(SMS, KEY, &[("url", &url)]).expect("the system has authorities");
     is(&stranger.trial("+79000000000").await, "fail", "certificate");
-    assert!(gateway.asked().is_empty());
+    assert!(gateway.requests().is_empty());
     let folder = tempfile::tempdir().expect("a folder");
     let ca = folder.path().join("ca.pem");
     std::fs::write(&ca, made.cert.pem()).expect("written");
@@ -274,5 +274,5 @@ async fn what_is_wrong_with_a_file_is_named_before_anything_is_sent() {
     assert!(plain.err().expect("not without leave").contains("plain_http"));
     let clear = connector(MAIL, PASSWORD, &[("host", "'127.0.0.1'"), ("security", "'none'")]);
     assert!(clear.err().expect("no password in clear").contains("smtp.security"));
-    assert!(gateway.asked().is_empty());
+    assert!(gateway.requests().is_empty());
 }

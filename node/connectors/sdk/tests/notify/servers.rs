@@ -126,16 +126,16 @@ PLAIN:
     }
 
     /// Waits until at least `count` e-mails are delivered and returns them all.
-    pub async fn letters(&self, count: usize) -> Vec<Letter> {
+    pub async fn emails(&self, count: usize) -> Vec<Email> {
         let began = Instant::now();
         loop {
             let files = fs::read_dir(self.folder.path().join("mail/new")).into_iter().flatten().flatten();
-            let letters: Vec<_> =
-                files.map(|file| Letter(fs::read_to_string(file.path()).expect("text"))).collect();
-            if letters.len() >= count {
-                return letters;
+            let emails: Vec<_> =
+                files.map(|file| Email(fs::read_to_string(file.path()).expect("text"))).collect();
+            if emails.len() >= count {
+                return emails;
             }
-            assert!(began.elapsed() < SOON, "{} of {count} letters: {}", letters.len(), self.log());
+            assert!(began.elapsed() < SOON, "{} of {count} letters: {}", emails.len(), self.log());
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     }
@@ -150,9 +150,9 @@ impl Drop for Exim {
 
 /// A raw e-mail as stored in the mailbox.
 #[derive(Debug)]
-pub struct Letter(pub String);
+pub struct Email(pub String);
 
-impl Letter {
+impl Email {
     /// Returns a header's value, or the text for "", as parsed by Python's independent mail library.
     pub fn read(&self, header: &str) -> String {
         let script = "import email, email.policy, os, sys\n\
@@ -168,7 +168,7 @@ impl Letter {
 
 /// A request as it came.
 #[derive(Debug, Clone)]
-pub struct Asked {
+pub struct ReceivedRequest {
     pub head: String,
     pub body: String,
 }
@@ -176,7 +176,7 @@ pub struct Asked {
 /// A fake SMS gateway with a scripted response.
 pub struct Gateway {
     pub port: u16,
-    state: Arc<Mutex<(u16, String, Vec<Asked>)>>,
+    state: Arc<Mutex<(u16, String, Vec<ReceivedRequest>)>>,
 }
 
 impl Gateway {
@@ -187,10 +187,10 @@ impl Gateway {
         let shared = state.clone();
         tokio::spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
-                let Some(asked) = request(&mut stream).await else { continue };
+                let Some(requests) = request(&mut stream).await else { continue };
                 let answer = {
                     let (status, body, all) = &mut *shared.lock().expect("the state");
-                    all.push(asked);
+                    all.push(requests);
                     format!("HTTP/1.1 {status} X\r\nContent-Length: {}\r\n\r\n{body}", body.len())
                 };
                 let _gone = stream.write_all(answer.as_bytes()).await;
@@ -204,12 +204,12 @@ impl Gateway {
         (state.0, state.1) = (status, body.to_owned());
     }
 
-    pub fn asked(&self) -> Vec<Asked> {
+    pub fn requests(&self) -> Vec<ReceivedRequest> {
         self.state.lock().expect("the state").2.clone()
     }
 }
 
-async fn request(stream: &mut TcpStream) -> Option<Asked> {
+async fn request(stream: &mut TcpStream) -> Option<ReceivedRequest> {
     let mut seen = Vec::new();
     loop {
         stream.read_buf(&mut seen).await.ok().filter(|read| *read > 0)?;
@@ -217,7 +217,7 @@ async fn request(stream: &mut TcpStream) -> Option<Asked> {
         let Some((head, body)) = text.split_once("\r\n\r\n") else { continue };
         let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")?.parse().ok());
         if body.len() >= length.unwrap_or(0) {
-            return Some(Asked { head: head.to_owned(), body: body.to_owned() });
+            return Some(ReceivedRequest { head: head.to_owned(), body: body.to_owned() });
         }
     }
 }

@@ -3,14 +3,14 @@
 
 pub mod restored_files;
 
-use self::restored_files::Returns;
+use self::restored_files::FileRestorer;
 use crate::tasks::backups::Backups;
 use futures::Stream;
 use okno_api::{
     failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes, wire::timestamp,
 };
 use okno_domain::entity::RefusalClass;
-use okno_ops::backup::{BackupError, Phase, Watch, manifest::Manifest, retention::State};
+use okno_ops::backup::{BackupError, Observer, Phase, manifest::Manifest, retention::BackupState};
 use okno_proto::v1::{self, create_backup_response::Update};
 use parking_lot::Mutex;
 use std::{
@@ -27,9 +27,9 @@ const QUEUE_MAX: usize = 16;
 /// The problem reported for a backup in which the last scrub found damaged files.
 const DAMAGED: &str = "DAMAGED: files do not match their SHA-256; the next backup writes what it shares anew";
 /// The minimum interval between two progress updates of the same phase.
-const TELL_EVERY: Duration = Duration::from_millis(250);
+const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);
 
-fn message(manifest: &Manifest, state: State) -> v1::Backup {
+fn message(manifest: &Manifest, state: BackupState) -> v1::Backup {
     v1::Backup {
         id: manifest.id.clone(),
         cluster: manifest.cluster.to_string(),
@@ -44,9 +44,9 @@ fn message(manifest: &Manifest, state: State) -> v1::Backup {
         bytes: manifest.bytes(),
         new_bytes: manifest.new_bytes,
         files: u32::try_from(manifest.files().count()).unwrap_or(u32::MAX),
-        encrypted: manifest.sealed(),
-        complete: state == State::Complete,
-        problem: if state == State::Damaged { DAMAGED.to_owned() } else { String::new() },
+        encrypted: manifest.encrypted(),
+        complete: state == BackupState::Complete,
+        problem: if state == BackupState::Damaged { DAMAGED.to_owned() } else { String::new() },
         seconds: manifest.seconds,
     }
 }
@@ -68,25 +68,25 @@ fn failure(error: &BackupError) -> Failure {
     }
 }
 
-/// Streams a backup's progress to the caller, at most once per [`TELL_EVERY`] within a phase.
-struct Telling {
+/// Streams a backup's progress to the caller, at most once per [`PROGRESS_INTERVAL`] within a phase.
+struct ProgressSender {
     served_by: u64,
-    down: mpsc::Sender<Result<v1::CreateBackupResponse, Status>>,
-    told: Mutex<Option<(Phase, Instant)>>,
+    sender: mpsc::Sender<Result<v1::CreateBackupResponse, Status>>,
+    latest: Mutex<Option<(Phase, Instant)>>,
 }
 
-impl Watch for Telling {
+impl Observer for ProgressSender {
     fn progress(&self, phase: Phase, done: u64, total: u64) {
-        let mut told = self.told.lock();
-        if told.is_some_and(|(before, at)| before == phase && at.elapsed() < TELL_EVERY) {
+        let mut latest = self.latest.lock();
+        if latest.is_some_and(|(before, at)| before == phase && at.elapsed() < PROGRESS_INTERVAL) {
             return;
         }
-        *told = Some((phase, Instant::now()));
+        *latest = Some((phase, Instant::now()));
         let progress = v1::BackupProgress { phase: phase.name().to_owned(), done, total };
         let response =
             v1::CreateBackupResponse { served_by: self.served_by, update: Some(Update::Progress(progress)) };
         // Sending fails if the queue is full or the caller is gone. The next update supersedes this one.
-        let _ = self.down.try_send(Ok(response));
+        let _ = self.sender.try_send(Ok(response));
     }
 }
 
@@ -95,79 +95,80 @@ pub fn routes(routes: &mut Routes, backups: Option<Arc<Backups>>, message_bytes_
     routes.online().with(backups).stream(create_backup).unary(list_backups);
     routes
         .online()
-        .with(Arc::new(Returns::new(message_bytes_max)))
+        .with(Arc::new(FileRestorer::new(message_bytes_max)))
         .unary(list_missing_files)
         .unary(return_file);
 }
 
 async fn create_backup(
-    (backend, keeper): (Arc<NodeBackend>, Option<Arc<Backups>>),
+    (backend, service): (Arc<NodeBackend>, Option<Arc<Backups>>),
     context: CallContext,
     _: v1::CreateBackupRequest,
 ) -> Result<Pin<Box<dyn Stream<Item = Result<v1::CreateBackupResponse, Status>> + Send>>, Failure> {
-    let keeper = keeper.ok_or_else(no_target)?;
-    let (down, received) = mpsc::channel(QUEUE_MAX);
-    let telling = Telling { served_by: backend.node_id, down: down.clone(), told: Mutex::default() };
+    let service = service.ok_or_else(no_target)?;
+    let (sender, receiver) = mpsc::channel(QUEUE_MAX);
+    let progress =
+        ProgressSender { served_by: backend.node_id, sender: sender.clone(), latest: Mutex::default() };
     let language = context.language;
     let served_by = backend.node_id;
     // The backup gets its own thread, because it blocks, runs at the lowest disk and CPU priority, and may
     // outlive the call.
     let thread = std::thread::Builder::new().name("backup-call".into()).spawn(move || {
-        okno_ops::backup::throttle::be_humble();
-        let last = match keeper.create(&telling) {
+        okno_ops::backup::throttle::lower_priority();
+        let last = match service.create(&progress) {
             Ok(manifest) => {
-                let update = Some(Update::Backup(message(&manifest, State::Complete)));
+                let update = Some(Update::Backup(message(&manifest, BackupState::Complete)));
                 Ok(v1::CreateBackupResponse { served_by, update })
             }
             Err(error) => Err(failure(&error).status(language)),
         };
         // The caller may have disconnected.
-        let _ = down.blocking_send(last);
+        let _ = sender.blocking_send(last);
     });
     match thread {
-        Ok(_) => Ok(Box::pin(ReceiverStream::new(received))),
+        Ok(_) => Ok(Box::pin(ReceiverStream::new(receiver))),
         Err(error) => Err(Failure::exhausted("BACKUP_BUSY", error.to_string())),
     }
 }
 
 async fn list_missing_files(
-    (backend, returns): (Arc<NodeBackend>, Arc<Returns>),
+    (backend, restorer): (Arc<NodeBackend>, Arc<FileRestorer>),
     context: CallContext,
-    asked: v1::ListMissingFilesRequest,
+    request: v1::ListMissingFilesRequest,
 ) -> Result<v1::ListMissingFilesResponse, Failure> {
-    backend.read_point(&context, None).await?;
-    let (shelf, view) = (backend.files.clone(), backend.cluster.state().view());
-    let page = backend.files.blocking(move || returns.missing(&shelf, &view, &asked.after)).await??;
+    backend.read_barrier(&context, None).await?;
+    let (blobs, view) = (backend.files.clone(), backend.cluster.state().view());
+    let page = backend.files.blocking(move || restorer.missing(&blobs, &view, &request.after)).await??;
     Ok(v1::ListMissingFilesResponse { served_by: backend.node_id, ..page })
 }
 
 async fn return_file(
-    (backend, returns): (Arc<NodeBackend>, Arc<Returns>),
+    (backend, restorer): (Arc<NodeBackend>, Arc<FileRestorer>),
     context: CallContext,
-    piece: v1::ReturnFileRequest,
+    chunk: v1::ReturnFileRequest,
 ) -> Result<v1::ReturnFileResponse, Failure> {
-    if piece.offset == 0 {
+    if chunk.offset == 0 {
         // Catch up first, because a lagging node would treat the file as unreferenced.
-        backend.read_point(&context, None).await?;
+        backend.read_barrier(&context, None).await?;
     }
-    backend.files.room(true)?;
-    let (shelf, view) = (backend.files.clone(), backend.cluster.state().view());
-    let done = backend.files.blocking(move || returns.take(&shelf, &view, &piece)).await??;
+    backend.files.check_space(true)?;
+    let (blobs, view) = (backend.files.clone(), backend.cluster.state().view());
+    let done = backend.files.blocking(move || restorer.receive(&blobs, &view, &chunk)).await??;
     Ok(v1::ReturnFileResponse { served_by: backend.node_id, done })
 }
 
 async fn list_backups(
-    (backend, keeper): (Arc<NodeBackend>, Option<Arc<Backups>>),
+    (backend, service): (Arc<NodeBackend>, Option<Arc<Backups>>),
     _: CallContext,
     _: v1::ListBackupsRequest,
 ) -> Result<v1::ListBackupsResponse, Failure> {
-    let keeper = keeper.ok_or_else(no_target)?;
-    let target = keeper.target().display().to_string();
-    let listed = tokio::task::spawn_blocking(move || keeper.list())
+    let service = service.ok_or_else(no_target)?;
+    let target = service.target().display().to_string();
+    let listed = tokio::task::spawn_blocking(move || service.list())
         .await
         .map_err(|error| Failure::Internal { detail: error.to_string() })?
         .map_err(|error| failure(&error))?;
-    let backups = listed.into_iter().map(|(id, told)| match told {
+    let backups = listed.into_iter().map(|(id, latest)| match latest {
         Ok((manifest, state)) => message(&manifest, state),
         Err(error) => v1::Backup { id, problem: error.to_string(), ..v1::Backup::default() },
     });

@@ -11,7 +11,7 @@ use axum::{
     routing::get,
 };
 use okno_infra::{
-    alarms::{Alarms, KINDS, Standing},
+    alarms::{ActiveAlarm, Alarms, KINDS},
     logs::Logs,
     metrics::Metrics,
     tls::Callers,
@@ -53,17 +53,17 @@ pub struct Ops {
 
 impl Ops {
     /// Renders all metrics, including alarms, in the Prometheus text format.
-    pub fn page(&self) -> String {
+    pub fn render_metrics(&self) -> String {
         let mut text = self.metrics.render();
-        let standing = self.alarms.list();
+        let active = self.alarms.list();
         // Export every known kind, so that alert rules also see an alarm end. Unknown kinds are not exported.
         text.push_str(
             "# HELP okno_alarm 1 while an alarm of this kind is active on this node\n# TYPE okno_alarm gauge\n",
         );
         for row in KINDS {
-            let stands = u8::from(standing.iter().any(|one| one.alarm.kind == row.kind));
+            let is_active = u8::from(active.iter().any(|one| one.alarm.kind == row.kind));
             let (kind, severity) = (row.kind, row.severity.name());
-            let _ = writeln!(text, "okno_alarm{{kind=\"{kind}\",severity=\"{severity}\"}} {stands}");
+            let _ = writeln!(text, "okno_alarm{{kind=\"{kind}\",severity=\"{severity}\"}} {is_active}");
         }
         text
     }
@@ -79,7 +79,7 @@ pub fn router(ops: Arc<Ops>) -> Router {
 
 async fn metrics(State(ops): State<Arc<Ops>>) -> Response {
     // Rendering queries the database and walks a directory, so it must not run on a network thread.
-    match tokio::task::spawn_blocking(move || ops.page()).await {
+    match tokio::task::spawn_blocking(move || ops.render_metrics()).await {
         Ok(text) => ([(header::CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response(),
         Err(_) => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
     }
@@ -109,7 +109,7 @@ fn report(checks: &Checks, alarms: &Alarms, query: Option<&str>) -> Response {
         }
     }
     if verbose {
-        for Standing { alarm, .. } in alarms.list() {
+        for ActiveAlarm { alarm, .. } in alarms.list() {
             let _ = writeln!(text, "[!] alarm {}: {}", alarm.kind, alarm.reason);
         }
     }

@@ -10,7 +10,7 @@ use okno_api::{failure::Failure, middleware::CallContext, node_backend::NodeBack
 use okno_cluster::MemberAlarms;
 use okno_infra::{
     alarms::{Severity, kinds},
-    tls::Met,
+    tls::SeenCertificate,
 };
 use okno_proto::v1::{self};
 use okno_storage::snapshot::RocksHome;
@@ -22,10 +22,10 @@ use std::{
 use tonic::Status;
 
 /// The size of one chunk of a support bundle's part, well below the message size limit.
-const PIECE_BYTES: usize = 256 * 1024;
+const CHUNK_BYTES: usize = 256 * 1024;
 /// The time without gossip after which a member's alarms count as unknown. Gossip arrives with every
 /// heartbeat.
-const HEARD_MS_MAX: u64 = 10_000;
+const GOSSIP_AGE_MS_MAX: u64 = 10_000;
 
 /// Builds a response with the known alarms of all members, and the ids of the members not heard from
 /// recently.
@@ -33,7 +33,7 @@ fn alarms_response(own: u64, members: &[u64], heard: &[MemberAlarms]) -> v1::Lis
     let mut response = v1::ListAlarmsResponse { served_by: own, ..v1::ListAlarmsResponse::default() };
     for member in heard {
         for alarm in &member.alarms {
-            let severity = match Severity::of_number(alarm.severity) {
+            let severity = match Severity::from_number(alarm.severity) {
                 Severity::Warning => v1::Severity::Warning,
                 Severity::Alarm => v1::Severity::Alarm,
             };
@@ -51,7 +51,7 @@ fn alarms_response(own: u64, members: &[u64], heard: &[MemberAlarms]) -> v1::Lis
         }
     }
     response.alarms.sort_by(|a, b| (a.node_id, &a.kind).cmp(&(b.node_id, &b.kind)));
-    let fresh = |id: &u64| heard.iter().any(|one| one.node == *id && one.heard_ms_ago <= HEARD_MS_MAX);
+    let fresh = |id: &u64| heard.iter().any(|one| one.node == *id && one.age_ms <= GOSSIP_AGE_MS_MAX);
     response.unheard = members.iter().copied().filter(|id| *id != own && !fresh(id)).collect();
     response
 }
@@ -67,29 +67,29 @@ fn checks(checks: &Checks) -> Vec<v1::HealthCheck> {
         .collect()
 }
 
-fn certificate(met: &Met) -> v1::CallerCertificate {
-    let moment = |seconds| Some(prost_types::Timestamp { seconds, nanos: 0 });
+fn certificate(seen: &SeenCertificate) -> v1::CallerCertificate {
+    let timestamp = |seconds| Some(prost_types::Timestamp { seconds, nanos: 0 });
     v1::CallerCertificate {
-        caller: met.caller.to_string(),
-        serial: met.serial.to_string(),
-        begins: moment(met.validity.begins),
-        ends: moment(met.validity.ends),
-        first_seen: moment(met.first_seen),
-        last_seen: moment(met.last_seen),
+        caller: seen.caller.to_string(),
+        serial: seen.serial.to_string(),
+        begins: timestamp(seen.validity.begins),
+        ends: timestamp(seen.validity.ends),
+        first_seen: timestamp(seen.first_seen),
+        last_seen: timestamp(seen.last_seen),
     }
 }
 
 /// Splits one part of a support bundle into chunks. An empty part yields one empty chunk.
-fn pieces(part: &'static str, data: Vec<u8>) -> Vec<v1::GetSupportDataResponse> {
+fn chunks(part: &'static str, data: Vec<u8>) -> Vec<v1::GetSupportDataResponse> {
     if data.is_empty() {
         return vec![v1::GetSupportDataResponse { part: part.to_owned(), data: bytes::Bytes::new() }];
     }
     let data = bytes::Bytes::from(data);
     (0..data.len())
-        .step_by(PIECE_BYTES)
+        .step_by(CHUNK_BYTES)
         .map(|from| v1::GetSupportDataResponse {
             part: part.to_owned(),
-            data: data.slice(from..(from + PIECE_BYTES).min(data.len())),
+            data: data.slice(from..(from + CHUNK_BYTES).min(data.len())),
         })
         .collect()
 }
@@ -142,7 +142,7 @@ async fn get_metrics(
     _: CallContext,
     _: v1::GetMetricsRequest,
 ) -> Result<v1::GetMetricsResponse, Failure> {
-    let text = tokio::task::spawn_blocking(move || ops.page()).await.map_err(|_| failed())?;
+    let text = tokio::task::spawn_blocking(move || ops.render_metrics()).await.map_err(|_| panicked())?;
     Ok(v1::GetMetricsResponse { served_by: backend.node_id, text })
 }
 
@@ -165,12 +165,12 @@ async fn set_log_filter(
     context: CallContext,
     message: v1::SetLogFilterRequest,
 ) -> Result<v1::SetLogFilterResponse, Failure> {
-    let lasts =
+    let duration =
         message.lasts.map(Duration::try_from).transpose().map_err(|_| {
             Failure::field("lasts", "ожидается время больше нуля", "expected a time above zero")
         })?;
     backend.record_operated(&context, &format!("log filter {:.200}", message.filter))?;
-    let found = ops.logs.set(&message.filter, lasts).map_err(|detail| {
+    let found = ops.logs.set(&message.filter, duration).map_err(|detail| {
         Failure::field("filter", "не директивы журнала", &format!("not a log filter: {detail}"))
     })?;
     tracing::info!(filter = found.filter, principal = %context.caller().principal, "log filter changed");
@@ -202,13 +202,13 @@ async fn get_support_data(
     backend.record_operated(&context, "support data")?;
     let parts =
         tokio::task::spawn_blocking(move || support::parts(&ops, home.map(|home| home.live()).as_ref()));
-    let parts = parts.await.map_err(|_| failed())?;
-    let all: Vec<_> = parts.into_iter().flat_map(|(part, data)| pieces(part, data)).map(Ok).collect();
+    let parts = parts.await.map_err(|_| panicked())?;
+    let all: Vec<_> = parts.into_iter().flat_map(|(part, data)| chunks(part, data)).map(Ok).collect();
     Ok(Box::pin(stream::iter(all)))
 }
 
 /// Returns the failure for a panic while collecting data. The log has the panic's message.
-fn failed() -> Failure {
+fn panicked() -> Failure {
     Failure::Internal { detail: "gathering failed".into() }
 }
 
@@ -227,8 +227,8 @@ mod tests {
             text_en: "t".into(),
         };
         let heard = [
-            MemberAlarms { node: 2, heard_ms_ago: HEARD_MS_MAX + 1, alarms: vec![alarm("MADE_UP")] },
-            MemberAlarms { node: 1, heard_ms_ago: 0, alarms: vec![alarm("DISK_FULL")] },
+            MemberAlarms { node: 2, age_ms: GOSSIP_AGE_MS_MAX + 1, alarms: vec![alarm("MADE_UP")] },
+            MemberAlarms { node: 1, age_ms: 0, alarms: vec![alarm("DISK_FULL")] },
         ];
         let found = alarms_response(1, &[1, 2, 3], &heard);
         let kinds: Vec<_> = found.alarms.iter().map(|one| (one.node_id, one.kind.as_str())).collect();
@@ -239,10 +239,10 @@ mod tests {
 
     #[test]
     fn parts_come_in_pieces_and_whole() {
-        let data: Vec<u8> = (0..PIECE_BYTES * 2 + 7).map(|n| (n % 251) as u8).collect();
-        let found = pieces("log.jsonl", data.clone());
+        let data: Vec<u8> = (0..CHUNK_BYTES * 2 + 7).map(|n| (n % 251) as u8).collect();
+        let found = chunks("log.jsonl", data.clone());
         assert_eq!(found.len(), 3);
         assert_eq!(found.iter().flat_map(|piece| piece.data.to_vec()).collect::<Vec<_>>(), data);
-        assert_eq!(pieces("empty", Vec::new()).len(), 1);
+        assert_eq!(chunks("empty", Vec::new()).len(), 1);
     }
 }

@@ -22,7 +22,7 @@ pub fn parts(ops: &Ops, engine: Option<&RocksEngine>) -> Vec<(&'static str, Vec<
     vec![
         ("about.txt", about(ops).into_bytes()),
         ("settings.toml", settings(&ops.settings).into_bytes()),
-        ("metrics.txt", ops.page().into_bytes()),
+        ("metrics.txt", ops.render_metrics().into_bytes()),
         ("log.jsonl", log),
         ("rocksdb.txt", engine.map_or_else(String::new, |engine| engine.report()).into_bytes()),
         ("threads.txt", threads().into_bytes()),
@@ -49,19 +49,19 @@ fn about(ops: &Ops) -> String {
 fn settings(text: &str) -> String {
     match text.parse::<toml::Table>() {
         Ok(mut table) => {
-            hide(&mut table);
+            redact_secrets(&mut table);
             toml::to_string_pretty(&table).unwrap_or_else(|error| format!("# {error}\n"))
         }
         Err(error) => format!("# {error}\n"),
     }
 }
 
-fn hide(table: &mut toml::Table) {
+fn redact_secrets(table: &mut toml::Table) {
     for (name, value) in table.iter_mut() {
         // Match only the suffix, so that a path such as `password_file` is not redacted.
         let secret = SECRET_NAMES.iter().any(|part| name.ends_with(part));
         match value {
-            toml::Value::Table(inner) => hide(inner),
+            toml::Value::Table(inner) => redact_secrets(inner),
             value if secret => *value = toml::Value::String("[left out]".into()),
             _ => {}
         }
@@ -78,7 +78,7 @@ fn threads() -> String {
         let Some((head, tail)) = stat.rsplit_once(") ") else { continue };
         let name = head.split_once(" (").map_or("", |(_, name)| name);
         let fields: Vec<&str> = tail.split(' ').collect();
-        let field = |place: usize| fields.get(place).copied().unwrap_or_default();
+        let field = |index: usize| fields.get(index).copied().unwrap_or_default();
         let id = entry.file_name();
         let _ =
             writeln!(text, "{}\t{}\t{}\t{}\t{name}", id.to_string_lossy(), field(0), field(11), field(12));

@@ -2,12 +2,12 @@
 //! changes.
 
 use super::{
-    Done, Keeper,
+    Admin, Done,
     difference::{self, Line, Record},
-    narrow, then, windows,
+    filter_box, redirect_done, windows,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::lists::every,
     server::App,
@@ -45,22 +45,22 @@ fn name(l: Language, text: Option<&v1::Text>) -> &str {
 }
 
 /// Returns the production calendar (working days and holidays) of a year, or `None` if it is not loaded.
-async fn calendar(keeper: &Keeper, year: i32, region: &str) -> Shown<Option<v1::Calendar>> {
+async fn calendar(admin: &Admin, year: i32, region: &str) -> PageResult<Option<v1::Calendar>> {
     let request = v1::GetCalendarRequest { year, region: region.to_owned(), ..Default::default() };
-    match keeper.call(request).await {
+    match admin.call(request).await {
         Ok(found) => Ok(found.calendar),
-        Err(trouble) if trouble.is("CALENDAR_YEAR_MISSING") => Ok(None),
-        Err(trouble) => Err(trouble),
+        Err(error) if error.is("CALENDAR_YEAR_MISSING") => Ok(None),
+        Err(error) => Err(error),
     }
 }
 
-async fn show(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
-    let l = keeper.l;
-    let services = every!(keeper.call, ListServicesRequest {}, services);
+async fn show(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
+    let l = admin.l;
+    let services = every!(admin.call, ListServicesRequest {}, services);
     let year = i32::from(time::today(0).year());
     let mut calendars = Vec::new();
     for year in [year, year + 1] {
-        calendars.push((year, calendar(&keeper, year, "").await?));
+        calendars.push((year, calendar(&admin, year, "").await?));
     }
     let content = html! {
         h1 { (l.t("Каталог", "Catalogue")) }
@@ -81,7 +81,7 @@ async fn show(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
             }
         }
         h2 { (l.t("Услуги", "Services")) " " span.count { (services.len()) } }
-        (narrow(l, "#services"))
+        (filter_box(l, "#services"))
         table {
             thead { tr { th { (l.t("Услуга", "Service")) } th { (l.t("Ведомство", "Authority")) } th { (l.t("Срок", "Term")) } th { (l.t("Буква", "Letter")) } th { (l.t("Код", "Code")) } } }
             tbody #services { @for service in &services {
@@ -94,7 +94,7 @@ async fn show(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
             } }
         }
     };
-    Ok(keeper.page(l.t("Каталог", "Catalogue"), content))
+    Ok(admin.page(l.t("Каталог", "Catalogue"), content))
 }
 
 fn term(l: Language, term: Option<&v1::Term>) -> String {
@@ -115,9 +115,9 @@ struct File {
 }
 
 /// Reads the request id and the uploaded files from a multipart form.
-async fn sent(l: Language, mut form: Multipart) -> Shown<(String, Vec<File>)> {
-    let unread = |_| {
-        Trouble::new(
+async fn read_upload(l: Language, mut form: Multipart) -> PageResult<(String, Vec<File>)> {
+    let read_failed = |_| {
+        PageError::new(
             l,
             l.t(
                 "Файлы не дошли целиком. Вместе они могут быть не больше 1 МБ",
@@ -126,25 +126,25 @@ async fn sent(l: Language, mut form: Multipart) -> Shown<(String, Vec<File>)> {
         )
     };
     let (mut request, mut files) = (String::new(), Vec::new());
-    while let Some(field) = form.next_field().await.map_err(unread)? {
+    while let Some(field) = form.next_field().await.map_err(read_failed)? {
         let (name, path) =
             (field.name().unwrap_or_default().to_owned(), field.file_name().map(str::to_owned));
-        let bytes = field.bytes().await.map_err(unread)?;
-        let text = okno_client::text::decode(&bytes).map_err(|told| {
-            let words = l.t("Сохраните файл как текст в UTF-8", "Save the file as text in UTF-8");
-            Trouble::new(l, format!("{}: {words} ({told})", path.as_deref().unwrap_or_default()))
+        let bytes = field.bytes().await.map_err(read_failed)?;
+        let text = okno_client::text::decode(&bytes).map_err(|detail| {
+            let message = l.t("Сохраните файл как текст в UTF-8", "Save the file as text in UTF-8");
+            PageError::new(l, format!("{}: {message} ({detail})", path.as_deref().unwrap_or_default()))
         })?;
         match (name.as_str(), path) {
             ("request", _) => request = text,
             ("files", Some(path)) if !path.is_empty() => files.push(File { path, text }),
             // The preview page resubmits the files as JSON.
-            ("files", None) => files = serde_json::from_str(&text).map_err(|_| Trouble::not_found(l))?,
+            ("files", None) => files = serde_json::from_str(&text).map_err(|_| PageError::not_found(l))?,
             _ => {}
         }
     }
     if files.is_empty() {
-        let words = l.t("Выберите файлы", "Choose files");
-        return Err(Trouble::new(l, words).at("files", words));
+        let message = l.t("Выберите файлы", "Choose files");
+        return Err(PageError::new(l, message).with_field("files", message));
     }
     Ok((request, files))
 }
@@ -161,9 +161,9 @@ struct Entry {
 }
 
 /// Parses all records in the files. Syntax errors are reported with their file and line.
-fn records(l: Language, files: &[File]) -> Shown<Vec<(&'static str, Table)>> {
+fn records(l: Language, files: &[File]) -> PageResult<Vec<(&'static str, Table)>> {
     let mut records = Vec::new();
-    let mut wrong = Trouble::new(
+    let mut errors = PageError::new(
         l,
         l.t("В файлах есть ошибки, ничего не загружено", "The files have errors, nothing was loaded"),
     );
@@ -173,18 +173,18 @@ fn records(l: Language, files: &[File]) -> Shown<Vec<(&'static str, Table)>> {
             Err(error) => {
                 let before = error.span().and_then(|span| file.text.get(..span.start)).unwrap_or_default();
                 let line = before.matches('\n').count() + 1;
-                wrong = wrong.at(&file.path, format!("{}:{line}: {}", file.path, error.message()));
+                errors = errors.with_field(&file.path, format!("{}:{line}: {}", file.path, error.message()));
             }
         }
     }
-    if wrong.fields.is_empty() { Ok(records) } else { Err(wrong) }
+    if errors.fields.is_empty() { Ok(records) } else { Err(errors) }
 }
 
-async fn compared(
-    keeper: &Keeper,
+async fn compare_records(
+    admin: &Admin,
     records: &[(&'static str, Table)],
     services: &[v1::Service],
-) -> Shown<Vec<Entry>> {
+) -> PageResult<Vec<Entry>> {
     let text = |table: &Table, key: &str| {
         table.get(key).and_then(|value| value.as_str()).unwrap_or_default().to_owned()
     };
@@ -206,11 +206,11 @@ async fn compared(
                 let year = table.get("year").and_then(toml::Value::as_integer).unwrap_or_default();
                 let region = text(table, "region");
                 code = format!("{year} {region}").trim().to_owned();
-                let found = calendar(keeper, i32::try_from(year).unwrap_or_default(), &region).await?;
+                let found = calendar(admin, i32::try_from(year).unwrap_or_default(), &region).await?;
                 (found.as_ref().map(difference::of_calendar), false)
             }
         };
-        let name = file.get(if keeper.l == Language::English { "name.en" } else { "name.ru" });
+        let name = file.get(if admin.l == Language::English { "name.en" } else { "name.ru" });
         entries.push(Entry {
             kind,
             name: name.cloned().unwrap_or_default(),
@@ -222,13 +222,13 @@ async fn compared(
     Ok(entries)
 }
 
-async fn check(keeper: Keeper, form: Multipart) -> Shown<Markup> {
-    let l = keeper.l;
-    let (_, files) = sent(l, form).await?;
-    let services = every!(keeper.call, ListServicesRequest {}, services);
-    let entries = compared(&keeper, &records(l, &files)?, &services).await?;
+async fn check(admin: Admin, form: Multipart) -> PageResult<Markup> {
+    let l = admin.l;
+    let (_, files) = read_upload(l, form).await?;
+    let services = every!(admin.call, ListServicesRequest {}, services);
+    let entries = compare_records(&admin, &records(l, &files)?, &services).await?;
     let closing: Vec<&Entry> = entries.iter().filter(|entry| entry.closes).collect();
-    let waiting = waiting(&keeper, &closing).await?;
+    let waiting = waiting(&admin, &closing).await?;
     let left: Vec<&v1::Service> = services
         .iter()
         .filter(|service| !entries.iter().any(|entry| entry.kind == "service" && entry.code == service.code))
@@ -260,7 +260,7 @@ async fn check(keeper: Keeper, form: Multipart) -> Shown<Markup> {
             a.button.second href="/admin/catalogue" { (l.t("Не загружать", "Do not load")) }
         }
     };
-    Ok(keeper.page(l.t("Что изменится", "What would change"), content))
+    Ok(admin.page(l.t("Что изменится", "What would change"), content))
 }
 
 impl Entry {
@@ -279,7 +279,7 @@ impl Entry {
             table {
                 thead { tr { th { (l.t("Что", "What")) } th { (l.t("Сейчас", "Now")) } th { (l.t("Будет", "Then")) } } }
                 tbody { @for (key, now, then) in self.lines.iter().flatten() {
-                    tr { th scope="row" { (difference::words(l, key)) } td { del { (difference::value(l, now)) } } td { ins { (difference::value(l, then)) } } }
+                    tr { th scope="row" { (difference::key_label(l, key)) } td { del { (difference::value(l, now)) } } td { ins { (difference::value(l, then)) } } }
                 } }
             }
         }
@@ -288,50 +288,50 @@ impl Entry {
 
 /// Describes the visitors who are waiting for a service that is about to close: their office, ticket and
 /// service.
-async fn waiting(keeper: &Keeper, closing: &[&Entry]) -> Shown<Vec<String>> {
-    let mut told = Vec::new();
+async fn waiting(admin: &Admin, closing: &[&Entry]) -> PageResult<Vec<String>> {
+    let mut detail = Vec::new();
     if closing.is_empty() {
-        return Ok(told);
+        return Ok(detail);
     }
-    for office in every!(keeper.call, ListOfficesRequest {}, offices) {
-        for ticket in windows::present(keeper, &office.code).await? {
+    for office in every!(admin.call, ListOfficesRequest {}, offices) {
+        for ticket in windows::active_tickets(admin, &office.code).await? {
             if let Some(entry) = closing.iter().find(|entry| entry.code == ticket.service) {
-                told.push(format!("{}, {} — {}", office.name, ticket.number, entry.name));
+                detail.push(format!("{}, {} — {}", office.name, ticket.number, entry.name));
             }
         }
     }
-    Ok(told)
+    Ok(detail)
 }
 
-async fn load(keeper: Keeper, form: Multipart) -> Shown {
-    let l = keeper.l;
-    let (request, files) = sent(l, form).await?;
+async fn load(admin: Admin, form: Multipart) -> PageResult {
+    let l = admin.l;
+    let (request, files) = read_upload(l, form).await?;
     let files =
         files.into_iter().map(|file| v1::CatalogueFile { path: file.path, text: file.text }).collect();
     let request = v1::LoadCatalogueRequest { meta: forms::meta(&request, 0), files };
-    let loaded = keeper.call(request).await.map_err(|mut trouble| {
-        if trouble.is("CATALOGUE_INVALID") {
+    let loaded = admin.call(request).await.map_err(|mut error| {
+        if error.is("CATALOGUE_INVALID") {
             // Each detail maps a file, line and key to what was expected there.
-            trouble.fields = trouble
+            error.fields = error
                 .details
                 .iter()
-                .map(|(place, told)| (place.clone(), problem(l, place, told)))
+                .map(|(place, detail)| (place.clone(), problem(l, place, detail)))
                 .collect();
         }
-        trouble
+        error
     })?;
-    let words = match l {
+    let message = match l {
         Language::English => format!("version {}, records changed: {}", loaded.version, loaded.changed),
         Language::Russian => format!("версия {}, изменено записей: {}", loaded.version, loaded.changed),
     };
-    Ok(then("/admin/catalogue", &[], "loaded", &words))
+    Ok(redirect_done("/admin/catalogue", &[], "loaded", &message))
 }
 
-fn problem(l: Language, place: &str, told: &str) -> String {
-    match told.strip_prefix("expected ").and_then(|told| told.rsplit_once(", found ")) {
+fn problem(l: Language, place: &str, detail: &str) -> String {
+    match detail.strip_prefix("expected ").and_then(|detail| detail.rsplit_once(", found ")) {
         Some((expected, found)) if l == Language::Russian => {
             format!("{place}: ожидается {expected}, а стоит {found}")
         }
-        _ => format!("{place}: {told}"),
+        _ => format!("{place}: {detail}"),
     }
 }

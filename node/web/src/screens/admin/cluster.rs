@@ -1,8 +1,8 @@
 //! The system status page, worded for the people who run a centre rather than for server engineers.
 
-use super::{Keeper, advice};
+use super::{Admin, advice};
 use crate::{
-    error::Shown,
+    error::PageResult,
     server::App,
     ui::{Language, page, parts::note, time},
     visit::Visit,
@@ -13,25 +13,25 @@ use okno_client::v1::{self, Severity};
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/admin/cluster", get(show)).route("/admin/cluster/now", get(part))
+    Router::new().route("/admin/cluster", get(show)).route("/admin/cluster/now", get(fragment))
 }
 
-async fn show(keeper: Keeper) -> Shown<Markup> {
-    let l = keeper.l;
-    let now = draw(&keeper.visit).await?;
+async fn show(admin: Admin) -> PageResult<Markup> {
+    let l = admin.l;
+    let now = render(&admin.visit).await?;
     let content = html! {
         h1 { (l.t("Система", "System")) }
         div #cluster data-refresh="/admin/cluster/now" { (now) }
     };
-    Ok(page::full(&keeper, l.t("Система", "System"), content))
+    Ok(page::full(&admin, l.t("Система", "System"), content))
 }
 
 /// Renders only the status section, which an open page fetches periodically.
-async fn part(visit: Visit) -> Shown<Markup> {
-    draw(&visit).await
+async fn fragment(visit: Visit) -> PageResult<Markup> {
+    render(&visit).await
 }
 
-async fn draw(visit: &Visit) -> Shown<Markup> {
+async fn render(visit: &Visit) -> PageResult<Markup> {
     let l = visit.l;
     let (status, alarms, offices) = tokio::try_join!(
         visit.background(v1::GetStatusRequest {}),
@@ -40,10 +40,10 @@ async fn draw(visit: &Visit) -> Shown<Markup> {
     )?;
     let offset = offices.offices.first().map_or(0, |office| office.utc_offset_minutes);
     let members = &status.members;
-    let here = members.iter().filter(|member| member.connected || member.self_).count();
-    let well = alarms.alarms.is_empty() && here == members.len() && status.leader != 0;
+    let connected = members.iter().filter(|member| member.connected || member.self_).count();
+    let healthy = alarms.alarms.is_empty() && connected == members.len() && status.leader != 0;
     Ok(html! {
-        @if well { (note(l, true, l.t("Всё работает, делать ничего не нужно.", "Everything works, nothing is to be done."))) }
+        @if healthy { (note(l, true, l.t("Всё работает, делать ничего не нужно.", "Everything works, nothing is to be done."))) }
         @else if status.leader == 0 { (note(l, false, l.t("Система сейчас ничего не записывает. Приём продолжится сам, когда серверы договорятся.", "The system writes nothing now. Work goes on by itself when the servers agree."))) }
         @else { (note(l, false, l.t("Приём идёт, но есть о чём позаботиться.", "Work goes on, but something needs care."))) }
         @for alarm in &alarms.alarms { (card(l, alarm, offset)) }
@@ -61,7 +61,7 @@ async fn draw(visit: &Visit) -> Shown<Markup> {
                 }
             } }
         }
-        p { (l.t("Система работает, пока на связи больше половины серверов: сейчас ", "The system works while more than half of the servers are connected: now ")) (here) (l.t(" из ", " of ")) (members.len()) "." }
+        p { (l.t("Система работает, пока на связи больше половины серверов: сейчас ", "The system works while more than half of the servers are connected: now ")) (connected) (l.t(" из ", " of ")) (members.len()) "." }
     })
 }
 
@@ -93,8 +93,8 @@ mod tests {
             runbook: "member-down".into(),
             ..Default::default()
         };
-        let shown = card(Language::Russian, &alarm, 0).into_string();
-        assert!(shown.contains("Нет связи с сервером") && shown.contains("включён ли сервер"));
-        assert!(shown.contains("node 3 &lt;at"), "text stays text");
+        let html = card(Language::Russian, &alarm, 0).into_string();
+        assert!(html.contains("Нет связи с сервером") && html.contains("включён ли сервер"));
+        assert!(html.contains("node 3 &lt;at"), "text stays text");
     }
 }

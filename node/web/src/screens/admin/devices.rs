@@ -2,20 +2,19 @@
 //! workstation.
 
 use super::{
-    Done, Keeper,
+    Admin, Done,
     fields::{Fields, latin},
-    narrow, offices,
+    filter_box, offices, redirect_done,
     secret::Secret,
-    then,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::lists::every,
     server::App,
     ui::{
         Language,
-        parts::{act, nothing},
+        parts::{action_form, empty_message},
         time,
     },
 };
@@ -30,9 +29,9 @@ use okno_client::v1::{self, AccountKind};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The length of a one-time code, in characters.
-const CODE: usize = 8;
+const CODE_LEN: usize = 8;
 /// The number of offices whose windows are fetched concurrently.
-const AT_ONCE: usize = 8;
+const CONCURRENT_OFFICES: usize = 8;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -41,7 +40,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/admin/devices/remove", post(remove))
 }
 
-fn kind_words(l: Language, kind: AccountKind) -> &'static str {
+fn kind_label(l: Language, kind: AccountKind) -> &'static str {
     match kind {
         AccountKind::Workstation => l.t("Рабочее место у окна", "Workstation at a window"),
         AccountKind::Kiosk => l.t("Терминал выдачи талонов", "Ticket kiosk"),
@@ -61,17 +60,17 @@ pub fn workstation(window: &v1::Window) -> String {
 
 /// Renders a button that issues a new code for a device. `place` holds the office and window to assign it to.
 /// Empty values leave the assignment unchanged.
-pub fn connect(l: Language, kind: AccountKind, id: &str, place: [&str; 2], words: &str) -> Markup {
-    let words =
-        if words.is_empty() { l.t("Код для подключения", "Code to connect") } else { words };
+pub fn code_button(l: Language, kind: AccountKind, id: &str, place: [&str; 2], label: &str) -> Markup {
+    let label =
+        if label.is_empty() { l.t("Код для подключения", "Code to connect") } else { label };
     let fields = html! {
         input type="hidden" name="kind" value=(kind.as_str_name());
         input type="hidden" name="id" value=(id);
         input type="hidden" name="office" value=(place[0]);
         input type="hidden" name="window" value=(place[1]);
-        input type="hidden" name="code" value=(okno_client::new_code(CODE));
+        input type="hidden" name="code" value=(okno_client::new_code(CODE_LEN));
     };
-    act("/admin/devices/code", words, "", "small", fields)
+    action_form("/admin/devices/code", label, "", "small", fields)
 }
 
 /// Renders a device's name and when it was last used.
@@ -80,10 +79,10 @@ pub fn state(l: Language, kind: AccountKind, id: &str, accounts: &[v1::Account],
         return html! { (l.t("нет", "none")) };
     }
     let account = accounts.iter().find(|account| account.kind() == kind && account.id == id);
-    html! { (id) " " small { (used(l, account, offset)) } }
+    html! { (id) " " small { (last_used(l, account, offset)) } }
 }
 
-fn used(l: Language, account: Option<&v1::Account>, offset: i32) -> String {
+fn last_used(l: Language, account: Option<&v1::Account>, offset: i32) -> String {
     match account {
         None => l.t("не подключён через браузер", "not connected by a browser").to_owned(),
         Some(account) if account.used_at.is_some() => {
@@ -116,28 +115,28 @@ pub fn of_office(l: Language, office: &v1::Office, accounts: &[v1::Account]) -> 
     });
     let board = next("board", &|name| accounts.iter().any(|one| one.id == name));
     html! {
-        @if all.is_empty() { (nothing(l.t("Пока ничего нет", "There is nothing yet"))) }
+        @if all.is_empty() { (empty_message(l.t("Пока ничего нет", "There is nothing yet"))) }
         @else {
             table {
                 thead { tr { th { (l.t("Что это", "What it is")) } th { (l.t("Имя", "Name")) } th { span.unseen { (l.t("Действия", "Actions")) } } } }
                 tbody { @for (kind, id) in all {
-                    tr { td { (kind_words(l, kind)) } th scope="row" { (state(l, kind, id, accounts, office.utc_offset_minutes)) }
-                        td.actions { (connect(l, kind, id, [&office.code, ""], "")) } }
+                    tr { td { (kind_label(l, kind)) } th scope="row" { (state(l, kind, id, accounts, office.utc_offset_minutes)) }
+                        td.actions { (code_button(l, kind, id, [&office.code, ""], "")) } }
                 } }
             }
         }
         div.buttons {
-            (connect(l, AccountKind::Kiosk, &kiosk, [&office.code, ""], l.t("Добавить терминал", "Add a kiosk")))
-            (connect(l, AccountKind::Board, &board, [&office.code, ""], l.t("Добавить табло", "Add a board")))
+            (code_button(l, AccountKind::Kiosk, &kiosk, [&office.code, ""], l.t("Добавить терминал", "Add a kiosk")))
+            (code_button(l, AccountKind::Board, &board, [&office.code, ""], l.t("Добавить табло", "Add a board")))
         }
     }
 }
 
-async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
-    let l = keeper.l;
-    let accounts = every!(keeper.call, ListAccountsRequest {}, accounts);
-    let offices = every!(keeper.call, ListOfficesRequest {}, offices);
-    let places = places(l, &offices, &windows(&keeper, &offices).await?);
+async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
+    let l = admin.l;
+    let accounts = every!(admin.call, ListAccountsRequest {}, accounts);
+    let offices = every!(admin.call, ListOfficesRequest {}, offices);
+    let places = locations(l, &offices, &windows(&admin, &offices).await?);
     let offset = offices.first().map_or(0, |office| office.utc_offset_minutes);
     let devices: Vec<&v1::Account> =
         accounts.iter().filter(|one| one.kind() != AccountKind::Operator).collect();
@@ -148,20 +147,20 @@ async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
             @for (place, office) in offices.iter().take(5).enumerate() { @if place > 0 { ", " } a href=(offices::address(&office.code)) { (office.name) } }
             @if offices.len() > 5 { ", " a href="/admin/offices" { (l.t("все офисы", "all offices")) } }
         }
-        @if devices.is_empty() { (nothing(l.t("Ни одно устройство не подключено", "No device is connected"))) }
+        @if devices.is_empty() { (empty_message(l.t("Ни одно устройство не подключено", "No device is connected"))) }
         @else {
-            (narrow(l, "#devices"))
+            (filter_box(l, "#devices"))
             table {
                 thead { tr { th { (l.t("Имя", "Name")) } th { (l.t("Что это", "What it is")) } th { (l.t("Где стоит", "Where it stands")) } th { (l.t("Состояние", "State")) } th { span.unseen { (l.t("Действия", "Actions")) } } } }
                 tbody #devices { @for device in devices {
                     tr {
-                        th scope="row" { (device.id) } td { (kind_words(l, device.kind())) }
+                        th scope="row" { (device.id) } td { (kind_label(l, device.kind())) }
                         td { (places.get(&(device.kind(), device.id.clone())).map_or("", String::as_str)) }
-                        td { (used(l, Some(device), offset)) }
+                        td { (last_used(l, Some(device), offset)) }
                         td.actions {
-                            (connect(l, device.kind(), &device.id, ["", ""], l.t("Новый код", "New code")))
+                            (code_button(l, device.kind(), &device.id, ["", ""], l.t("Новый код", "New code")))
                             details { summary { (l.t("Отключить", "Disconnect")) }
-                                (act("/admin/devices/remove", l.t("Отключить сейчас", "Disconnect now"), "", "danger", html! {
+                                (action_form("/admin/devices/remove", l.t("Отключить сейчас", "Disconnect now"), "", "danger", html! {
                                     input type="hidden" name="kind" value=(device.kind().as_str_name()); input type="hidden" name="id" value=(device.id);
                                 }))
                             }
@@ -171,23 +170,23 @@ async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
             }
         }
     };
-    Ok(keeper.page(l.t("Устройства", "Devices"), content))
+    Ok(admin.page(l.t("Устройства", "Devices"), content))
 }
 
 /// Fetches the windows of all given offices.
-async fn windows(keeper: &Keeper, offices: &[v1::Office]) -> Shown<Vec<v1::Window>> {
+async fn windows(admin: &Admin, offices: &[v1::Office]) -> PageResult<Vec<v1::Window>> {
     let mut all = Vec::new();
-    for some in offices.chunks(AT_ONCE) {
-        let ask = |office: &v1::Office| {
-            keeper.call(v1::ListWindowsRequest { office: office.code.clone(), ..Default::default() })
+    for some in offices.chunks(CONCURRENT_OFFICES) {
+        let fetch = |office: &v1::Office| {
+            admin.call(v1::ListWindowsRequest { office: office.code.clone(), ..Default::default() })
         };
-        all.extend(try_join_all(some.iter().map(ask)).await?.into_iter().flat_map(|found| found.windows));
+        all.extend(try_join_all(some.iter().map(fetch)).await?.into_iter().flat_map(|found| found.windows));
     }
     Ok(all)
 }
 
 /// Maps each device's kind and name to a description of its location.
-fn places(
+fn locations(
     l: Language,
     offices: &[v1::Office],
     windows: &[v1::Window],
@@ -205,34 +204,34 @@ fn places(
     kiosks.chain(stations).collect()
 }
 
-fn kind_of(l: Language, fields: &Fields) -> Shown<AccountKind> {
+fn kind_of(l: Language, fields: &Fields) -> PageResult<AccountKind> {
     let kind = AccountKind::from_str_name(fields.get("kind"));
-    kind.filter(|kind| !kind_words(l, *kind).is_empty()).ok_or_else(|| Trouble::not_found(l))
+    kind.filter(|kind| !kind_label(l, *kind).is_empty()).ok_or_else(|| PageError::not_found(l))
 }
 
-async fn code(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
-    let (l, id, code) = (keeper.l, fields.get("id"), fields.get("code"));
+async fn code(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
+    let (l, id, code) = (admin.l, fields.get("id"), fields.get("code"));
     let kind = kind_of(l, &fields)?;
     // Assign the device first, so that a workstation already in use elsewhere is refused before anything
     // changes.
-    stand(&keeper, &fields, kind).await?;
+    assign_location(&admin, &fields, kind).await?;
     let request = v1::PutAccountRequest {
         meta: forms::meta(fields.get("request"), 1),
         kind: kind.into(),
         id: id.to_owned(),
         password: code.to_owned(),
     };
-    keeper.put(request).await?;
-    let home = keeper.visit.app.settings.addresses.first().map_or("", String::as_str);
+    admin.put(request).await?;
+    let home = admin.visit.app.settings.addresses.first().map_or("", String::as_str);
     let secret = Secret {
         title: l.t("Подключение устройства", "Connecting a device"),
         facts: vec![
-            (l.t("Что это", "What it is"), kind_words(l, kind)),
+            (l.t("Что это", "What it is"), kind_label(l, kind)),
             (l.t("Имя устройства", "Its name"), id),
         ],
         label: l.t("Код", "Code"),
         code,
-        how: html! {
+        instructions: html! {
             p { (l.t("Откройте ", "Open ")) strong { (home) "/device" } (l.t(" на этом устройстве и введите то, что стоит выше.", " on this device, and type what stands above.")) }
             p { (l.t("Код действует сутки и один раз. Прежнее подключение работает, пока он не введён.", "The code works once, within a day. What was connected before works until it is typed.")) }
         },
@@ -241,64 +240,64 @@ async fn code(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
             _ => &offices::address(fields.get("office")),
         },
     };
-    Ok(secret.page(&keeper))
+    Ok(secret.page(&admin))
 }
 
 /// Records a kiosk's office or a workstation's window in the directory.
-async fn stand(keeper: &Keeper, fields: &Fields, kind: AccountKind) -> Shown<()> {
+async fn assign_location(admin: &Admin, fields: &Fields, kind: AccountKind) -> PageResult<()> {
     let (id, at) = (fields.get("id"), fields.get("office"));
     if at.is_empty() || kind == AccountKind::Board {
         return Ok(());
     }
-    let (mut office, windows, version) = offices::read_at(keeper, at).await?;
+    let (mut office, windows, version) = offices::read_versioned(admin, at).await?;
     let meta = forms::meta_seen(fields.get("request"), 0, version);
     if kind == AccountKind::Kiosk {
         if !office.kiosks.iter().any(|kiosk| kiosk == id) {
             office.kiosks.push(id.to_owned());
-            keeper.put(v1::PutOfficeRequest { meta, office: Some(office) }).await?;
+            admin.put(v1::PutOfficeRequest { meta, office: Some(office) }).await?;
         }
     } else if let Some(mut window) = windows.into_iter().find(|window| window.number == fields.get("window"))
         && window.workstation != id
     {
         window.workstation = id.to_owned();
-        keeper.put(v1::PutWindowRequest { meta, window: Some(window) }).await?;
+        admin.put(v1::PutWindowRequest { meta, window: Some(window) }).await?;
     }
     Ok(())
 }
 
-async fn remove(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
-    let (l, id) = (keeper.l, fields.get("id"));
+async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+    let (l, id) = (admin.l, fields.get("id"));
     let kind = kind_of(l, &fields)?;
     let meta = forms::meta(fields.get("request"), 0);
     let close = v1::CloseAccountRequest { meta, kind: kind.into(), id: id.to_owned() };
-    match keeper.put(close).await {
-        Err(trouble) if !trouble.is("ACCOUNT_UNKNOWN") => return Err(trouble),
+    match admin.put(close).await {
+        Err(error) if !error.is("ACCOUNT_UNKNOWN") => return Err(error),
         _ => {}
     }
-    let offices = every!(keeper.call, ListOfficesRequest {}, offices);
+    let offices = every!(admin.call, ListOfficesRequest {}, offices);
     match kind {
         AccountKind::Workstation => {
-            let mut windows = windows(&keeper, &offices).await?.into_iter();
+            let mut windows = windows(&admin, &offices).await?.into_iter();
             if let Some(at) = windows.find(|window| window.workstation == id) {
-                let (_, windows, version) = offices::read_at(&keeper, &at.office).await?;
+                let (_, windows, version) = offices::read_versioned(&admin, &at.office).await?;
                 let meta = forms::meta_seen(fields.get("request"), 1, version);
                 // Another workstation may have been assigned to the window in the meantime.
                 if let Some(window) = windows.into_iter().find(|window| *window == at) {
                     let window = Some(v1::Window { workstation: String::new(), ..window });
-                    keeper.put(v1::PutWindowRequest { meta, window }).await?;
+                    admin.put(v1::PutWindowRequest { meta, window }).await?;
                 }
             }
         }
         AccountKind::Kiosk => {
             let at = offices.iter().filter(|office| office.kiosks.iter().any(|kiosk| kiosk == id));
             for (n, office) in (1..).zip(at) {
-                let (mut office, _, version) = offices::read_at(&keeper, &office.code).await?;
+                let (mut office, _, version) = offices::read_versioned(&admin, &office.code).await?;
                 office.kiosks.retain(|kiosk| kiosk != id);
                 let meta = forms::meta_seen(fields.get("request"), n, version);
-                keeper.put(v1::PutOfficeRequest { meta, office: Some(office) }).await?;
+                admin.put(v1::PutOfficeRequest { meta, office: Some(office) }).await?;
             }
         }
         _ => {}
     }
-    Ok(then("/admin/devices", &[], "removed", id))
+    Ok(redirect_done("/admin/devices", &[], "removed", id))
 }

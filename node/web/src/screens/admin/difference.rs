@@ -8,7 +8,7 @@ pub use okno_client::catalogue::{
 };
 
 /// Returns the label of a catalogue key, e.g. `execution.days` → `срок исполнения › дней`.
-pub fn words(l: Language, key: &str) -> String {
+pub fn key_label(l: Language, key: &str) -> String {
     let word = |part: &str| match (l, part) {
         (Language::English, _) => None,
         (_, "name") => Some("название"),
@@ -63,8 +63,8 @@ mod tests {
 
     #[test]
     fn keys_and_values_have_words() {
-        assert_eq!(words(Language::Russian, "execution.days"), "срок исполнения › дней");
-        assert_eq!(words(Language::English, "execution.days"), "execution › days");
+        assert_eq!(key_label(Language::Russian, "execution.days"), "срок исполнения › дней");
+        assert_eq!(key_label(Language::English, "execution.days"), "execution › days");
         assert_eq!(value(Language::Russian, "working"), "рабочие");
     }
 }

@@ -25,7 +25,7 @@ impl Fields {
 }
 
 /// Splits a list typed with commas, semicolons or line breaks into trimmed, non-empty items.
-pub fn words(text: &str) -> Vec<String> {
+pub fn split_list(text: &str) -> Vec<String> {
     text.split([',', ';', '\n']).map(str::trim).filter(|word| !word.is_empty()).map(str::to_owned).collect()
 }
 
@@ -36,8 +36,8 @@ pub fn expected(l: Language, text: &str) -> String {
         return text.to_owned();
     }
     let number = |word: &str| word.bytes().all(|byte| byte.is_ascii_digit());
-    let words: Vec<&str> = text.split(' ').collect();
-    match words[..] {
+    let split_list: Vec<&str> = text.split(' ').collect();
+    match split_list[..] {
         [from, "to", to] if number(from) && number(to) => format!("Допустимо от {from} до {to}"),
         ["at", "most", most, "characters"] => format!("Не длиннее {most} знаков"),
         ["at", "most", most, "entries"] => format!("Не больше {most}"),
@@ -101,18 +101,18 @@ mod tests {
         assert_eq!((letter(" a"), letter("б")), ("А".to_owned(), "Б".to_owned()));
         assert!(has_words("Берёзкина Анна, berezkina", "АННА березк"));
         assert!(!has_words("Берёзкина Анна", "анна иванова"));
-        assert_eq!(words("a, b\r\n\n c;"), ["a", "b", "c"]);
+        assert_eq!(split_list("a, b\r\n\n c;"), ["a", "b", "c"]);
     }
 
     #[test]
     fn expectations_are_told_in_russian() {
-        let told = |text| expected(Language::Russian, text);
-        assert_eq!(told("1 to 240"), "Допустимо от 1 до 240");
-        assert_eq!(told("at most 300 characters"), "Не длиннее 300 знаков");
+        let translate = |text| expected(Language::Russian, text);
+        assert_eq!(translate("1 to 240"), "Допустимо от 1 до 240");
+        assert_eq!(translate("at most 300 characters"), "Не длиннее 300 знаков");
         assert_eq!(
-            told("1 to 64 of A-Z a-z 0-9 . _ -"),
+            translate("1 to 64 of A-Z a-z 0-9 . _ -"),
             "Латинские буквы, цифры, точка и дефис; не больше 64"
         );
-        assert_eq!(told("1 to 8 letters and digits"), "Только буквы и цифры, без пробелов");
+        assert_eq!(translate("1 to 8 letters and digits"), "Только буквы и цифры, без пробелов");
     }
 }

@@ -17,11 +17,11 @@ mod templates;
 mod windows;
 
 use crate::{
-    error::{Shown, Trouble},
-    screens::address,
+    error::{PageError, PageResult},
+    screens::url_with,
     server::App,
     ui::{Language, page, parts::note},
-    visit::{Instead, Signed},
+    visit::{AuthRejection, SignedIn},
 };
 use axum::{
     Router,
@@ -53,49 +53,49 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 /// A request extractor that admits only signed-in administrators.
-struct Keeper(Signed);
+struct Admin(SignedIn);
 
-impl Deref for Keeper {
-    type Target = Signed;
+impl Deref for Admin {
+    type Target = SignedIn;
 
-    fn deref(&self) -> &Signed {
+    fn deref(&self) -> &SignedIn {
         &self.0
     }
 }
 
-impl<S> FromRequestParts<S> for Keeper
+impl<S> FromRequestParts<S> for Admin
 where
     Arc<App>: FromRef<S>,
     S: Send + Sync,
 {
-    type Rejection = Instead;
+    type Rejection = AuthRejection;
 
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Instead> {
-        let signed = Signed::from_request_parts(parts, state).await?;
-        signed.needs(&["administrator"]).map_err(Instead::Trouble)?;
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, AuthRejection> {
+        let signed = SignedIn::from_request_parts(parts, state).await?;
+        signed.require_role(&["administrator"]).map_err(AuthRejection::Error)?;
         Ok(Self(signed))
     }
 }
 
-impl Keeper {
+impl Admin {
     /// Makes a call that changes data, and attaches validation errors to their form fields. Form fields must
     /// therefore have the same names as in the API.
-    async fn put<C: Call>(&self, request: C) -> Shown<C::Response> {
-        self.call(request).await.map_err(|mut trouble| {
-            if trouble.is("FIELD_INVALID") || trouble.is("FIELD_TOO_LONG") {
-                trouble.fields = trouble
+    async fn put<C: Call>(&self, request: C) -> PageResult<C::Response> {
+        self.call(request).await.map_err(|mut error| {
+            if error.is("FIELD_INVALID") || error.is("FIELD_TOO_LONG") {
+                error.fields = error
                     .details
                     .iter()
                     .map(|(field, text)| (field.clone(), fields::expected(self.l, text)))
                     .collect();
             }
-            if trouble.is("WORKSTATION_TAKEN") {
-                let at = |name: &str| trouble.details.get(name).cloned().unwrap_or_default();
-                let words = self.l.t("Стоит у окна", "Stands at window");
-                let words = format!("{words} {}, {}", at("window"), at("office"));
-                trouble = trouble.at("window.workstation", words);
+            if error.is("WORKSTATION_TAKEN") {
+                let at = |name: &str| error.details.get(name).cloned().unwrap_or_default();
+                let message = self.l.t("Стоит у окна", "Stands at window");
+                let message = format!("{message} {}, {}", at("window"), at("office"));
+                error = error.with_field("window.workstation", message);
             }
-            trouble
+            error
         })
     }
 
@@ -104,18 +104,18 @@ impl Keeper {
     }
 
     /// Renders a confirmation page for a change that would affect visitors. Nothing has been changed yet:
-    /// confirming resubmits the same form with `sure` set. `ways` holds the form's action URL and the cancel
+    /// confirming resubmits the same form with `sure` set. `urls` holds the form's action URL and the cancel
     /// URL.
-    fn warning(&self, ways: [&str; 2], fields: &Fields, words: &str, button: &str) -> Response {
+    fn confirm_page(&self, urls: [&str; 2], fields: &Fields, message: &str, button: &str) -> Response {
         let l = self.l;
         let content = html! {
             h1 { (l.t("Там ждут люди", "People are waiting there")) }
-            (note(l, false, words))
-            form method="post" action=(ways[0]) {
+            (note(l, false, message))
+            form method="post" action=(urls[0]) {
                 @for (name, value) in &fields.0 { input type="hidden" name=(name) value=(value); }
                 input type="hidden" name="sure" value="1";
                 button.danger { (button) } " "
-                a.button.second href=(ways[1]) { (l.t("Оставить как есть", "Leave it as it is")) }
+                a.button.second href=(urls[1]) { (l.t("Оставить как есть", "Leave it as it is")) }
             }
         };
         self.page(l.t("Предупреждение", "Warning"), content).into_response()
@@ -132,48 +132,53 @@ struct Done {
 
 impl Done {
     fn note(&self, l: Language) -> Markup {
-        let words = match self.done.as_str() {
+        let message = match self.done.as_str() {
             "saved" => l.t("Сохранено", "Saved"),
             "removed" => l.t("Удалено", "Removed"),
             "closed" => l.t("Вход закрыт", "Access closed"),
             "loaded" => l.t("Каталог загружен", "The catalogue was loaded"),
             _ => return html! {},
         };
-        note(l, true, &format!("{words}: {}", self.what))
+        note(l, true, &format!("{message}: {}", self.what))
     }
 }
 
 /// Converts a "directory entry unknown" refusal into `Ok(Err(version))`, with the directory version at which
 /// the entry was missing. A caller that then adds the entry passes this version as its precondition.
-fn missing_at<T>(read: Shown<T>) -> Shown<Result<T, u64>> {
+fn missing_at<T>(read: PageResult<T>) -> PageResult<Result<T, u64>> {
     match read {
         Ok(found) => Ok(Ok(found)),
-        Err(trouble) if trouble.is("DIRECTORY_ENTRY_UNKNOWN") => {
-            let version = trouble.details.get("version").and_then(|version| version.parse().ok());
+        Err(error) if error.is("DIRECTORY_ENTRY_UNKNOWN") => {
+            let version = error.details.get("version").and_then(|version| version.parse().ok());
             Ok(Err(version.unwrap_or_default()))
         }
-        Err(trouble) => Err(trouble),
+        Err(error) => Err(error),
     }
 }
 
 /// Redirects to `path` after a change, with the query parameters for a success message.
-fn then(path: &str, asks: &[(&str, &str)], done: &str, what: &str) -> Response {
-    let asks: Vec<_> = asks.iter().copied().chain([("done", done), ("what", what)]).collect();
-    Redirect::to(&address(path, &asks)).into_response()
+fn redirect_done(path: &str, params: &[(&str, &str)], done: &str, what: &str) -> Response {
+    let params: Vec<_> = params.iter().copied().chain([("done", done), ("what", what)]).collect();
+    Redirect::to(&url_with(path, &params)).into_response()
 }
 
 /// Returns a digest of a record. A form carries it to detect changes made since the form was displayed.
-fn seen(record: &impl Message) -> String {
+fn record_digest(record: &impl Message) -> String {
     hex::encode(&Sha256::digest(record.encode_to_vec())[..8])
 }
 
 /// Fails if someone else has changed the record since the form was displayed, because the cluster replaces
 /// whole records and that change would be lost. A resubmitted form finds its own change and passes.
-fn unchanged<M: Message + PartialEq>(l: Language, fields: &Fields, now: &M, wanted: &M) -> Shown<()> {
-    if fields.get("seen") == seen(now) || now == wanted {
+fn check_unchanged<M: Message + PartialEq>(
+    l: Language,
+    fields: &Fields,
+    now: &M,
+    wanted: &M,
+) -> PageResult<()> {
+    if fields.get("seen") == record_digest(now) || now == wanted {
         return Ok(());
     }
-    Err(Trouble::new(
+    Err(PageError::new(
         l,
         l.t(
             "Пока форма была открыта, это изменил кто-то другой. Ничего не записано: откройте страницу заново и внесите правку ещё раз.",
@@ -183,7 +188,7 @@ fn unchanged<M: Message + PartialEq>(l: Language, fields: &Fields, now: &M, want
 }
 
 /// Renders a search box that hides the rows of `list` that lack the typed words.
-fn narrow(l: Language, list: &str) -> Markup {
+fn filter_box(l: Language, list: &str) -> Markup {
     html! {
         div.field.narrow.unprinted {
             label for="narrow" { (l.t("Найти", "Find")) }
@@ -200,8 +205,8 @@ mod tests {
     #[test]
     fn nobody_writes_over_a_change_of_somebody_else() {
         let office = |name: &str| Office { name: name.into(), ..Default::default() };
-        let fields = Fields(vec![("seen".into(), seen(&office("было")))]);
-        let check = |now: &str| unchanged(Language::Russian, &fields, &office(now), &office("стало"));
+        let fields = Fields(vec![("seen".into(), record_digest(&office("было")))]);
+        let check = |now: &str| check_unchanged(Language::Russian, &fields, &office(now), &office("стало"));
         assert!(check("было").is_ok());
         assert!(check("стало").is_ok(), "the form was sent again");
         assert!(check("другое").is_err());

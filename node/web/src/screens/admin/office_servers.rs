@@ -1,11 +1,11 @@
 //! Office server management: shows each server's status, invites a new server, and admits a retired one so
 //! that it can sync its offline cases and bookings.
 
-use super::{Keeper, fields::Fields, narrow, secret::Secret};
+use super::{Admin, fields::Fields, filter_box, secret::Secret};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
-    screens::{address, lists::every, office::office_server},
+    screens::{lists::every, office::office_server, url_with},
     server::App,
     ui::{Language, time},
 };
@@ -20,7 +20,7 @@ use okno_client::v1::{self, MachineStage};
 use std::sync::Arc;
 
 /// The length of an invitation code in characters, which gives 100 bits.
-const CODE: usize = 20;
+const CODE_LEN: usize = 20;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -31,25 +31,25 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 fn path(office: &str) -> String {
-    address("/admin/machines/one", &[("office", office)])
+    url_with("/admin/machines/one", &[("office", office)])
 }
 
-async fn list(keeper: Keeper) -> Shown<Markup> {
-    let l = keeper.l;
-    let known = keeper.call(v1::ListOfficeMachinesRequest::default()).await?.offices;
-    let offices = every!(keeper.call, ListOfficesRequest {}, offices);
+async fn list(admin: Admin) -> PageResult<Markup> {
+    let l = admin.l;
+    let known = admin.call(v1::ListOfficeMachinesRequest::default()).await?.offices;
+    let offices = every!(admin.call, ListOfficesRequest {}, offices);
     let none = v1::OfficeMachines::default();
     let mut rows: Vec<_> = offices
         .iter()
         .map(|office| (office, known.iter().find(|one| one.office == office.code).unwrap_or(&none)))
         .collect();
     // Sort offices that need attention first: offline ones, then others that have a server.
-    rows.sort_by_key(|(_, machines)| (machines.alone_since.is_none(), machines.machines.is_empty()));
+    rows.sort_by_key(|(_, servers)| (servers.alone_since.is_none(), servers.machines.is_empty()));
     let title = l.t("Офисные серверы", "Office machines");
     let content = html! {
         h1 { (title) }
         p.subject { (l.t("Со своим сервером офис работает и без связи с центром.", "With a machine of its own an office works without its line.")) }
-        div.bar { (narrow(l, "#machines")) }
+        div.bar { (filter_box(l, "#machines")) }
         table {
             thead { tr { th { (l.t("Офис", "Office")) } th { (l.t("Сервер", "Machine")) } th.number { (l.t("Расхождений", "Open tasks")) } } }
             tbody #machines { @for (office, machines) in rows {
@@ -61,34 +61,34 @@ async fn list(keeper: Keeper) -> Shown<Markup> {
             } }
         }
     };
-    Ok(keeper.page(title, content))
+    Ok(admin.page(title, content))
 }
 
-async fn office(keeper: &Keeper, fields: &Fields) -> Shown<v1::Office> {
+async fn office(admin: &Admin, fields: &Fields) -> PageResult<v1::Office> {
     let request = v1::GetOfficeRequest { code: fields.get("office").to_owned(), ..Default::default() };
-    Ok(keeper.call(request).await?.office.unwrap_or_default())
+    Ok(admin.call(request).await?.office.unwrap_or_default())
 }
 
-async fn one(keeper: Keeper, Query(ask): Query<Fields>) -> Shown<Markup> {
-    let (l, office) = (keeper.l, office(&keeper, &ask).await?);
-    let (machines, offset) = (office_server::of(&keeper, &office.code).await?, office.utc_offset_minutes);
+async fn one(admin: Admin, Query(query): Query<Fields>) -> PageResult<Markup> {
+    let (l, office) = (admin.l, office(&admin, &query).await?);
+    let (servers, offset) = (office_server::of(&admin, &office.code).await?, office.utc_offset_minutes);
     let title = l.t("Офисный сервер", "Office machine");
     let content = html! {
         h1 { (title) " · " (office.name) }
         p.subject { a href="/admin/machines" { (l.t("← Все офисы", "← All offices")) } }
         section.panel {
-            (office_server::facts(l, &machines, offset))
-            (invite_form(l, &office.code, &machines))
-            (office_server::give_up_form(l, &machines))
+            (office_server::facts(l, &servers, offset))
+            (invite_form(l, &office.code, &servers))
+            (office_server::retire_form(l, &servers))
         }
-        @if !machines.machines.is_empty() {
+        @if !servers.machines.is_empty() {
             h2 { (l.t("Все серверы этого офиса", "All machines of this office")) }
             table #generations {
                 thead { tr {
                     th { "№" } th { (l.t("Состояние", "State")) } th { (l.t("С какого времени", "Since")) }
                     th.number { (l.t("Передано записей", "Entries told")) } th { span.unseen { (l.t("Действия", "Actions")) } }
                 } }
-                tbody { @for one in &machines.machines { tr {
+                tbody { @for one in &servers.machines { tr {
                     th scope="row" { (one.generation) }
                     td { @if one.stage() == MachineStage::InCharge { (l.t("действующий", "in charge")) } @else { (office_server::stage(l, one.stage())) } }
                     td { (time::moment(one.since.as_ref(), offset)) }
@@ -98,12 +98,12 @@ async fn one(keeper: Keeper, Query(ask): Query<Fields>) -> Shown<Markup> {
             }
         }
     };
-    Ok(keeper.page(title, content))
+    Ok(admin.page(title, content))
 }
 
-fn invite_form(l: Language, office: &str, machines: &v1::OfficeMachines) -> Markup {
-    let replaces = machines.machines.iter().any(|one| one.stage() != MachineStage::GivenUp);
-    let follows = match replaces {
+fn invite_form(l: Language, office: &str, servers: &v1::OfficeMachines) -> Markup {
+    let replaces = servers.machines.iter().any(|one| one.stage() != MachineStage::GivenUp);
+    let consequence = match replaces {
         true => l.t(
             "Нынешний сервер будет сразу отключён. То, что он принял без связи и не отправил, останется на его диске.",
             "The present machine is given up at once. What it took alone and has not sent stays on its disk.",
@@ -113,15 +113,15 @@ fn invite_form(l: Language, office: &str, machines: &v1::OfficeMachines) -> Mark
     // The form carries the code, so that resubmitting it displays the same one.
     let fields = html! {
         input type="hidden" name="office" value=(office);
-        input type="hidden" name="code" value=(okno_client::new_code(CODE));
+        input type="hidden" name="code" value=(okno_client::new_code(CODE_LEN));
     };
     let (summary, button) =
         (l.t("Подключить новый сервер", "Invite a new machine"), l.t("Да, выдать код", "Yes, give a code"));
-    office_server::confirmed(summary, follows, "/admin/machines/invite", button, fields)
+    office_server::confirm_form(summary, consequence, "/admin/machines/invite", button, fields)
 }
 
 fn admit_form(l: Language, office: &str, generation: u64) -> Markup {
-    office_server::confirmed(
+    office_server::confirm_form(
         l.t("Принять его дела и записи", "Admit it"),
         l.t(
             "Только если сервер у вас и не был в чужих руках: в течение недели он сможет открыть свой диск и передать дела и записи на приём, сделанные без связи. Вести приём он не будет.",
@@ -133,10 +133,10 @@ fn admit_form(l: Language, office: &str, generation: u64) -> Markup {
     )
 }
 
-async fn invite(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
-    let (l, office, code) = (keeper.l, office(&keeper, &fields).await?, fields.get("code"));
+async fn invite(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
+    let (l, office, code) = (admin.l, office(&admin, &fields).await?, fields.get("code"));
     let meta = forms::meta(fields.get("request"), 0);
-    keeper
+    admin
         .put(v1::InviteMachineRequest {
             meta,
             office: office.code.clone(),
@@ -149,19 +149,19 @@ async fn invite(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
         facts: vec![(l.t("Офис", "Office"), office.name.as_str())],
         label: l.t("Код", "Code"),
         code,
-        how: html! {
+        instructions: html! {
             p { (l.t("Действует сутки и один раз. На сервере выполните от имени root: ", "It is good for a day, and once. On the machine, run as root: ")) code { "runuser -u okno-office -- okno-office join --code " (code) } }
             p { (l.t("Сервер напечатает код восстановления: храните его в сейфе офиса.", "The machine prints a recovery code: keep it in the office's safe.")) }
         },
         back: &path(&office.code),
     };
-    Ok(secret.page(&keeper))
+    Ok(secret.page(&admin))
 }
 
-async fn admit(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Redirect> {
+async fn admit(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Redirect> {
     let office = fields.get("office");
-    let generation = fields.get("generation").parse().map_err(|_| Trouble::not_found(keeper.l))?;
+    let generation = fields.get("generation").parse().map_err(|_| PageError::not_found(admin.l))?;
     let meta = forms::meta(fields.get("request"), 0);
-    keeper.put(v1::AdmitMachineRequest { meta, office: office.to_owned(), generation }).await?;
+    admin.put(v1::AdmitMachineRequest { meta, office: office.to_owned(), generation }).await?;
     Ok(Redirect::to(&path(office)))
 }

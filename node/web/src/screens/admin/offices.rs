@@ -1,12 +1,12 @@
 //! Office management: names, addresses, and each office's windows and devices.
 
 use super::{
-    Done, Keeper, devices,
-    fields::{Fields, words},
-    missing_at, narrow, seen, then, unchanged, windows,
+    Admin, Done, check_unchanged, devices,
+    fields::{Fields, split_list},
+    filter_box, missing_at, record_digest, redirect_done, windows,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::lists::every,
     server::App,
@@ -48,13 +48,13 @@ const ZONES: [(i32, &str, &str); 11] = [
     (720, "Asia/Kamchatka", "Камчатка"),
 ];
 
-async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
-    let l = keeper.l;
-    let offices = every!(keeper.call, ListOfficesRequest {}, offices);
+async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
+    let l = admin.l;
+    let offices = every!(admin.call, ListOfficesRequest {}, offices);
     let content = html! {
         h1 { (l.t("Офисы и окна", "Offices and windows")) }
         (done.note(l))
-        div.bar { (narrow(l, "#offices")) a.button href="/admin/offices/add" { (l.t("Добавить офис", "Add an office")) } }
+        div.bar { (filter_box(l, "#offices")) a.button href="/admin/offices/add" { (l.t("Добавить офис", "Add an office")) } }
         table {
             thead { tr { th { (l.t("Офис", "Office")) } th { (l.t("Адрес", "Address")) } th { (l.t("Код", "Code")) } th { (l.t("Терминалы", "Kiosks")) } } }
             tbody #offices { @for office in &offices {
@@ -62,7 +62,7 @@ async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
             } }
         }
     };
-    Ok(keeper.page(l.t("Офисы и окна", "Offices and windows"), content))
+    Ok(admin.page(l.t("Офисы и окна", "Offices and windows"), content))
 }
 
 /// Returns the URL of an office's page. Codes contain only letters, digits, dots and hyphens, so they need no
@@ -98,7 +98,7 @@ fn form(l: Language, office: &v1::Office, adding: bool) -> Markup {
 }
 
 /// Returns `office` with the form's values applied to it.
-fn typed(fields: &Fields, office: v1::Office) -> v1::Office {
+fn from_form(fields: &Fields, office: v1::Office) -> v1::Office {
     let text = |name: &str| fields.get(name).to_owned();
     let (minutes, zone) = fields.get("zone").split_once(' ').unwrap_or_default();
     v1::Office {
@@ -108,16 +108,16 @@ fn typed(fields: &Fields, office: v1::Office) -> v1::Office {
         region: text("office.region"),
         time_zone: zone.to_owned(),
         utc_offset_minutes: minutes.parse().unwrap_or(office.utc_offset_minutes),
-        priority_categories: words(fields.get("office.priority_categories")),
+        priority_categories: split_list(fields.get("office.priority_categories")),
         ..office
     }
 }
 
-async fn add(keeper: Keeper) -> Shown<Markup> {
-    let l = keeper.l;
+async fn add(admin: Admin) -> PageResult<Markup> {
+    let l = admin.l;
     // Default to the region and time zone of an existing office, which a new one most likely shares.
     let first =
-        keeper.call(v1::ListOfficesRequest { page_size: 1, ..Default::default() }).await?.offices.pop();
+        admin.call(v1::ListOfficesRequest { page_size: 1, ..Default::default() }).await?.offices.pop();
     let first = first.unwrap_or_else(|| v1::Office {
         time_zone: "Europe/Moscow".to_owned(),
         utc_offset_minutes: 180,
@@ -133,29 +133,29 @@ async fn add(keeper: Keeper) -> Shown<Markup> {
         h1 { (l.t("Новый офис", "A new office")) }
         form.panel method="post" action="/admin/offices/add" { (request()) (form(l, &office, true)) button { (l.t("Добавить", "Add")) } }
     };
-    Ok(keeper.page(l.t("Новый офис", "A new office"), content))
+    Ok(admin.page(l.t("Новый офис", "A new office"), content))
 }
 
-async fn put(keeper: &Keeper, fields: &Fields, office: v1::Office, version: u64) -> Shown {
+async fn put(admin: &Admin, fields: &Fields, office: v1::Office, version: u64) -> PageResult {
     let (code, name) = (office.code.clone(), office.name.clone());
     let meta = forms::meta_seen(fields.get("request"), 0, version);
-    keeper.put(v1::PutOfficeRequest { meta, office: Some(office) }).await?;
-    Ok(then("/admin/offices/one", &[("code", &code)], "saved", &name))
+    admin.put(v1::PutOfficeRequest { meta, office: Some(office) }).await?;
+    Ok(redirect_done("/admin/offices/one", &[("code", &code)], "saved", &name))
 }
 
-async fn create(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
-    let l = keeper.l;
-    let office = typed(&fields, v1::Office::default());
-    let version = match missing_at(read_at(&keeper, &office.code).await)? {
+async fn create(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+    let l = admin.l;
+    let office = from_form(&fields, v1::Office::default());
+    let version = match missing_at(read_versioned(&admin, &office.code).await)? {
         Err(version) => version,
         // An identical office means that this form was resubmitted.
-        Ok((there, _, version)) if there == office => version,
+        Ok((existing, _, version)) if existing == office => version,
         Ok(_) => {
-            let words = l.t("Такой код уже есть", "There is such a code already");
-            return Err(Trouble::new(l, words).at("office.code", words));
+            let label = l.t("Такой код уже есть", "There is such a code already");
+            return Err(PageError::new(l, label).with_field("office.code", label));
         }
     };
-    put(&keeper, &fields, office, version).await
+    put(&admin, &fields, office, version).await
 }
 
 #[derive(Debug, Deserialize)]
@@ -164,32 +164,32 @@ struct Code {
 }
 
 /// Fetches an office and its windows.
-pub async fn read(keeper: &Keeper, code: &str) -> Shown<(v1::Office, Vec<v1::Window>)> {
-    read_at(keeper, code).await.map(|(office, windows, _)| (office, windows))
+pub async fn read(admin: &Admin, code: &str) -> PageResult<(v1::Office, Vec<v1::Window>)> {
+    read_versioned(admin, code).await.map(|(office, windows, _)| (office, windows))
 }
 
 /// Fetches an office and its windows, together with the directory version that a subsequent change must name.
-pub async fn read_at(keeper: &Keeper, code: &str) -> Shown<(v1::Office, Vec<v1::Window>, u64)> {
-    let found = keeper.call(v1::GetOfficeRequest { code: code.to_owned(), ..Default::default() }).await?;
+pub async fn read_versioned(admin: &Admin, code: &str) -> PageResult<(v1::Office, Vec<v1::Window>, u64)> {
+    let found = admin.call(v1::GetOfficeRequest { code: code.to_owned(), ..Default::default() }).await?;
     Ok((found.office.unwrap_or_default(), found.windows, found.version))
 }
 
-async fn one(keeper: Keeper, Query(code): Query<Code>, Query(done): Query<Done>) -> Shown<Markup> {
-    let l = keeper.l;
-    let (office, at) = read(&keeper, &code.code).await?;
-    let accounts = every!(keeper.call, ListAccountsRequest {}, accounts);
+async fn one(admin: Admin, Query(code): Query<Code>, Query(done): Query<Done>) -> PageResult<Markup> {
+    let l = admin.l;
+    let (office, at) = read(&admin, &code.code).await?;
+    let accounts = every!(admin.call, ListAccountsRequest {}, accounts);
     let content = html! {
         h1 { (office.name) }
         (done.note(l))
         p { a href=(format!("/admin/queue?office={}", office.code)) { (l.t("Часы работы и очередь", "Opening hours and the queue")) } }
         h2 { (l.t("Окна", "Windows")) }
-        (windows::table(&keeper, &office, &at, &accounts).await?)
+        (windows::table(&admin, &office, &at, &accounts).await?)
         h2 { (l.t("Терминалы и табло", "Kiosks and boards")) }
         (devices::of_office(l, &office, &accounts))
         h2 { (l.t("Об офисе", "The office")) }
         form.panel method="post" action="/admin/offices/one" {
             (request())
-            input type="hidden" name="seen" value=(seen(&office));
+            input type="hidden" name="seen" value=(record_digest(&office));
             (form(l, &office, false))
             button { (l.t("Сохранить", "Save")) }
         }
@@ -201,33 +201,33 @@ async fn one(keeper: Keeper, Query(code): Query<Code>, Query(done): Query<Done>)
             }
         }
     };
-    Ok(keeper.page(&office.name, content))
+    Ok(admin.page(&office.name, content))
 }
 
-async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
-    let (now, _, version) = read_at(&keeper, fields.get("office.code")).await?;
-    let wanted = typed(&fields, now.clone());
-    unchanged(keeper.l, &fields, &now, &wanted)?;
-    put(&keeper, &fields, wanted, version).await
+async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+    let (now, _, version) = read_versioned(&admin, fields.get("office.code")).await?;
+    let wanted = from_form(&fields, now.clone());
+    check_unchanged(admin.l, &fields, &now, &wanted)?;
+    put(&admin, &fields, wanted, version).await
 }
 
-async fn remove(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
+async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
     let code = fields.get("code").to_owned();
     if !fields.has("sure") {
-        let bookings = every!(keeper.call, ListBookingsRequest { office: code.clone() }, bookings);
+        let bookings = every!(admin.call, ListBookingsRequest { office: code.clone() }, bookings);
         let expected = bookings.iter().filter(|booking| booking.state() == v1::BookingState::Booked).count();
         if expected > 0 {
-            let l = keeper.l;
-            let words = l.t("Сюда записаны посетители:", "Visitors have booked here:");
-            return Ok(keeper.warning(
+            let l = admin.l;
+            let label = l.t("Сюда записаны посетители:", "Visitors have booked here:");
+            return Ok(admin.confirm_page(
                 ["/admin/offices/remove", &address(&code)],
                 &fields,
-                &format!("{words} {expected}"),
+                &format!("{label} {expected}"),
                 l.t("Всё равно удалить офис", "Remove the office all the same"),
             ));
         }
     }
     let request = v1::RemoveOfficeRequest { meta: forms::meta(fields.get("request"), 0), code: code.clone() };
-    keeper.put(request).await?;
-    Ok(then("/admin/offices", &[], "removed", &code))
+    admin.put(request).await?;
+    Ok(redirect_done("/admin/offices", &[], "removed", &code))
 }

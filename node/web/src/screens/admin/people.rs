@@ -1,20 +1,19 @@
 //! Staff management: people, their roles and offices, and their sign-in credentials.
 
 use super::{
-    Done, Keeper,
+    Admin, Done, check_unchanged,
     fields::{Fields, has_words, latin},
-    missing_at, narrow,
+    filter_box, missing_at, record_digest, redirect_done,
     secret::Secret,
-    seen, then, unchanged,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::lists::every,
     server::App,
     ui::{
         Language, labels,
-        parts::{Field, choice, field, note, nothing, request},
+        parts::{Field, choice, empty_message, field, note, request},
         time,
     },
 };
@@ -30,14 +29,14 @@ use serde::Deserialize;
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The length of an initial password, in characters.
-const PASSWORD: usize = 12;
+const PASSWORD_LEN: usize = 12;
 /// The maximum number of rows displayed. To find others, the user types more of the name.
-const SHOWN: usize = 200;
+const ROWS_MAX: usize = 200;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/admin/people", get(list))
-        .route("/admin/people/list", get(part))
+        .route("/admin/people/list", get(fragment))
         .route("/admin/people/add", get(add).post(create))
         .route("/admin/people/one", get(one).post(save))
         .route("/admin/people/password", post(password))
@@ -53,9 +52,9 @@ struct Find {
     find: String,
 }
 
-async fn list(keeper: Keeper, Query(find): Query<Find>, Query(done): Query<Done>) -> Shown<Markup> {
-    let l = keeper.l;
-    let rows = rows(&keeper, &find.find).await?;
+async fn list(admin: Admin, Query(find): Query<Find>, Query(done): Query<Done>) -> PageResult<Markup> {
+    let l = admin.l;
+    let rows = rows(&admin, &find.find).await?;
     let content = html! {
         h1 { (l.t("Сотрудники", "People")) }
         (done.note(l))
@@ -71,23 +70,23 @@ async fn list(keeper: Keeper, Query(find): Query<Find>, Query(done): Query<Done>
         }
         div #people { (rows) }
     };
-    Ok(keeper.page(l.t("Сотрудники", "People"), content))
+    Ok(admin.page(l.t("Сотрудники", "People"), content))
 }
 
-async fn part(keeper: Keeper, Query(find): Query<Find>) -> Shown<Markup> {
-    rows(&keeper, &find.find).await
+async fn fragment(admin: Admin, Query(find): Query<Find>) -> PageResult<Markup> {
+    rows(&admin, &find.find).await
 }
 
-async fn accounts(keeper: &Keeper) -> Shown<BTreeMap<String, v1::Account>> {
-    let accounts = every!(keeper.call, ListAccountsRequest { kind: AccountKind::Operator.into() }, accounts);
+async fn accounts(admin: &Admin) -> PageResult<BTreeMap<String, v1::Account>> {
+    let accounts = every!(admin.call, ListAccountsRequest { kind: AccountKind::Operator.into() }, accounts);
     Ok(accounts.into_iter().map(|account| (account.id.clone(), account)).collect())
 }
 
-async fn rows(keeper: &Keeper, find: &str) -> Shown<Markup> {
-    let l = keeper.l;
-    let people = every!(keeper.call, ListPeopleRequest {}, people);
-    let offices = every!(keeper.call, ListOfficesRequest {}, offices);
-    let accounts = accounts(keeper).await?;
+async fn rows(admin: &Admin, find: &str) -> PageResult<Markup> {
+    let l = admin.l;
+    let people = every!(admin.call, ListPeopleRequest {}, people);
+    let offices = every!(admin.call, ListOfficesRequest {}, offices);
+    let accounts = accounts(admin).await?;
     let offset = offices.first().map_or(0, |office| office.utc_offset_minutes);
     let names: BTreeMap<&str, &str> =
         offices.iter().map(|office| (office.code.as_str(), office.name.as_str())).collect();
@@ -106,11 +105,11 @@ async fn rows(keeper: &Keeper, find: &str) -> Shown<Markup> {
         .collect();
     rows.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
     Ok(html! {
-        @if rows.is_empty() { (nothing(l.t("Никого не нашлось", "Nobody was found"))) }
+        @if rows.is_empty() { (empty_message(l.t("Никого не нашлось", "Nobody was found"))) }
         @else {
             table {
                 thead { tr { th { (l.t("Сотрудник", "Person")) } th { (l.t("Имя для входа", "Name to sign in")) } th { (l.t("Роль", "Role")) } th { (l.t("Офисы", "Offices")) } th { (l.t("Вход", "Access")) } } }
-                tbody { @for (person, at) in rows.iter().take(SHOWN) {
+                tbody { @for (person, at) in rows.iter().take(ROWS_MAX) {
                     tr {
                         th scope="row" { a href=(format!("/admin/people/one?id={}", person.person_id)) { (person.name) } }
                         td { (person.person_id) } td { (labels::role(l, &person.role)) } td { (at) }
@@ -118,7 +117,7 @@ async fn rows(keeper: &Keeper, find: &str) -> Shown<Markup> {
                     }
                 } }
             }
-            @if rows.len() > SHOWN { p { (l.t("Показаны первые ", "Shown are the first ")) (SHOWN) (l.t(" из ", " of ")) (rows.len()) (l.t(": введите часть имени", ": type a part of the name")) } }
+            @if rows.len() > ROWS_MAX { p { (l.t("Показаны первые ", "Shown are the first ")) (ROWS_MAX) (l.t(" из ", " of ")) (rows.len()) (l.t(": введите часть имени", ": type a part of the name")) } }
         }
     })
 }
@@ -149,7 +148,7 @@ fn form(l: Language, person: &v1::OfficePerson, offices: &[v1::Office], adding: 
         (choice("person.role", l.t("Роль", "Role"), &person.role, roles))
         fieldset {
             legend { (l.t("Офисы, где работает", "Offices where the person works")) }
-            @if offices.len() > 8 { (narrow(l, "#offices")) }
+            @if offices.len() > 8 { (filter_box(l, "#offices")) }
             div #offices.boxes { @for office in offices {
                 label { input type="checkbox" name="person.offices" value=(office.code) checked[person.offices.contains(&office.code)]; (office.name) }
             } }
@@ -157,24 +156,24 @@ fn form(l: Language, person: &v1::OfficePerson, offices: &[v1::Office], adding: 
     }
 }
 
-async fn add(keeper: Keeper) -> Shown<Markup> {
-    let l = keeper.l;
-    let offices = every!(keeper.call, ListOfficesRequest {}, offices);
+async fn add(admin: Admin) -> PageResult<Markup> {
+    let l = admin.l;
+    let offices = every!(admin.call, ListOfficesRequest {}, offices);
     let person = v1::OfficePerson { role: "officer".to_owned(), ..Default::default() };
     let content = html! {
         h1 { (l.t("Новый сотрудник", "A new person")) }
         form.panel method="post" action="/admin/people/add" {
             (request())
-            input type="hidden" name="code" value=(okno_client::new_code(PASSWORD));
+            input type="hidden" name="code" value=(okno_client::new_code(PASSWORD_LEN));
             (form(l, &person, &offices, true))
             button { (l.t("Добавить и выдать пароль", "Add and give a password")) }
         }
     };
-    Ok(keeper.page(l.t("Новый сотрудник", "A new person"), content))
+    Ok(admin.page(l.t("Новый сотрудник", "A new person"), content))
 }
 
 /// Builds a person from the form. An empty sign-in name is derived from the surname.
-fn typed(l: Language, fields: &Fields) -> Shown<v1::OfficePerson> {
+fn from_form(l: Language, fields: &Fields) -> PageResult<v1::OfficePerson> {
     let name = fields.get("person.name");
     let id = match fields.get("person.id") {
         "" => latin(name.split_whitespace().next().unwrap_or_default()),
@@ -183,45 +182,50 @@ fn typed(l: Language, fields: &Fields) -> Shown<v1::OfficePerson> {
     let (role, offices) = (fields.get("person.role"), fields.all("person.offices").map(str::to_owned));
     let offices: Vec<String> = offices.collect();
     if ["officer", "head"].contains(&role) && offices.is_empty() {
-        return Err(Trouble::new(l, l.t("Отметьте хотя бы один офис", "Tick at least one office")));
+        return Err(PageError::new(l, l.t("Отметьте хотя бы один офис", "Tick at least one office")));
     }
     Ok(v1::OfficePerson { person_id: id, name: name.to_owned(), role: role.to_owned(), offices })
 }
 
-async fn create(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
-    let l = keeper.l;
-    let mut person = typed(l, &fields)?;
+async fn create(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
+    let l = admin.l;
+    let mut person = from_form(l, &fields)?;
     // The sign-in page converts names to lowercase.
     person.person_id = person.person_id.to_lowercase();
-    let version = match missing_at(person_at(&keeper, &person.person_id).await)? {
+    let version = match missing_at(person_versioned(&admin, &person.person_id).await)? {
         Err(version) => version,
         // An identical person means that this form was resubmitted.
         Ok((other, version)) if other == person => version,
         Ok((other, _)) => {
-            let words = format!("{} {}", l.t("Так входит", "This is the name of"), other.name);
-            return Err(Trouble::new(
+            let message = format!("{} {}", l.t("Так входит", "This is the name of"), other.name);
+            return Err(PageError::new(
                 l,
                 l.t("Имя для входа уже занято, впишите другое", "The name is taken: type another one"),
             )
-            .at("person.id", words));
+            .with_field("person.id", message));
         }
     };
     let meta = forms::meta_seen(fields.get("request"), 0, version);
     let request = v1::PutPersonRequest { meta, person: Some(person.clone()) };
-    keeper.put(request).await?;
-    give(&keeper, &fields, 1, &person).await
+    admin.put(request).await?;
+    issue_password(&admin, &fields, 1, &person).await
 }
 
 /// Sets a person's initial password, as call number `n` of the form, and displays it.
-async fn give(keeper: &Keeper, fields: &Fields, n: u32, person: &v1::OfficePerson) -> Shown<Markup> {
-    let (l, code) = (keeper.l, fields.get("code"));
+async fn issue_password(
+    admin: &Admin,
+    fields: &Fields,
+    n: u32,
+    person: &v1::OfficePerson,
+) -> PageResult<Markup> {
+    let (l, code) = (admin.l, fields.get("code"));
     let request = v1::PutAccountRequest {
         meta: forms::meta(fields.get("request"), n),
         kind: AccountKind::Operator.into(),
         id: person.person_id.clone(),
         password: code.to_owned(),
     };
-    keeper.put(request).await?;
+    admin.put(request).await?;
     let secret = Secret {
         title: l.t("Первый пароль", "First password"),
         facts: vec![
@@ -230,10 +234,10 @@ async fn give(keeper: &Keeper, fields: &Fields, n: u32, person: &v1::OfficePerso
         ],
         label: l.t("Пароль", "Password"),
         code,
-        how: html! { p { (l.t("Вводится без пробелов, большими буквами. При первом входе система попросит придумать свой.", "Type it without spaces, in capitals. At the first sign-in one chooses an own one.")) } },
+        instructions: html! { p { (l.t("Вводится без пробелов, большими буквами. При первом входе система попросит придумать свой.", "Type it without spaces, in capitals. At the first sign-in one chooses an own one.")) } },
         back: "/admin/people",
     };
-    Ok(secret.page(keeper))
+    Ok(secret.page(admin))
 }
 
 #[derive(Debug, Deserialize)]
@@ -241,25 +245,25 @@ struct Id {
     id: String,
 }
 
-async fn person(keeper: &Keeper, id: &str) -> Shown<v1::OfficePerson> {
-    person_at(keeper, id).await.map(|(person, _)| person)
+async fn person(admin: &Admin, id: &str) -> PageResult<v1::OfficePerson> {
+    person_versioned(admin, id).await.map(|(person, _)| person)
 }
 
 /// Fetches a person, together with the directory version that a subsequent change must name.
-async fn person_at(keeper: &Keeper, id: &str) -> Shown<(v1::OfficePerson, u64)> {
+async fn person_versioned(admin: &Admin, id: &str) -> PageResult<(v1::OfficePerson, u64)> {
     let request = v1::GetPersonRequest { person_id: id.to_owned(), ..Default::default() };
-    let found = keeper.call(request).await?;
+    let found = admin.call(request).await?;
     Ok((found.person.unwrap_or_default(), found.version))
 }
 
-async fn one(keeper: Keeper, Query(id): Query<Id>, Query(done): Query<Done>) -> Shown<Markup> {
-    let l = keeper.l;
-    let person = person(&keeper, &id.id).await?;
-    let account = accounts(&keeper).await?.remove(&person.person_id);
-    let offices = every!(keeper.call, ListOfficesRequest {}, offices);
+async fn one(admin: Admin, Query(id): Query<Id>, Query(done): Query<Done>) -> PageResult<Markup> {
+    let l = admin.l;
+    let person = person(&admin, &id.id).await?;
+    let account = accounts(&admin).await?.remove(&person.person_id);
+    let offices = every!(admin.call, ListOfficesRequest {}, offices);
     let offset = offices.first().map_or(0, |office| office.utc_offset_minutes);
-    let signatory = super::signatory::panel(&keeper, &person).await;
-    let own = person.person_id == keeper.me.id;
+    let signatory = super::signatory::panel(&admin, &person).await;
+    let own = person.person_id == admin.me.id;
     let of = || html! { (request()) input type="hidden" name="id" value=(person.person_id); };
     let content = html! {
         h1 { (person.name) }
@@ -267,7 +271,7 @@ async fn one(keeper: Keeper, Query(id): Query<Id>, Query(done): Query<Done>) -> 
         div.columns {
             form.panel method="post" action="/admin/people/one" {
                 (request())
-                input type="hidden" name="seen" value=(seen(&person));
+                input type="hidden" name="seen" value=(record_digest(&person));
                 (form(l, &person, &offices, false))
                 button { (l.t("Сохранить", "Save")) }
             }
@@ -279,10 +283,10 @@ async fn one(keeper: Keeper, Query(id): Query<Id>, Query(done): Query<Done>) -> 
                 @else {
                     (note(l, false, l.t("Новый пароль отменяет прежний пароль, коды из приложения и привязку к Госуслугам и снимает запрет после неверных попыток. Открытые сеансы закончатся.", "A new password ends the old one, the second factor, the link to ESIA and a lock after wrong tries. Open sessions end.")))
                     form.act method="post" action="/admin/people/password" {
-                        (of()) input type="hidden" name="code" value=(okno_client::new_code(PASSWORD));
+                        (of()) input type="hidden" name="code" value=(okno_client::new_code(PASSWORD_LEN));
                         button { @if account.is_some() { (l.t("Выдать новый пароль", "Give a new password")) } @else { (l.t("Выдать пароль", "Give a password")) } }
                     }
-                    @if let Some(account) = account.as_ref().filter(|account| keeper.visit.app.settings.esia || account.esia_oid != 0) {
+                    @if let Some(account) = account.as_ref().filter(|account| admin.visit.app.settings.esia || account.esia_oid != 0) {
                         @let oid = if account.esia_oid == 0 { String::new() } else { account.esia_oid.to_string() };
                         form method="post" action="/admin/people/esia" {
                             (of())
@@ -305,78 +309,81 @@ async fn one(keeper: Keeper, Query(id): Query<Id>, Query(done): Query<Done>) -> 
             (signatory)
         }
     };
-    Ok(keeper.page(&person.name, content))
+    Ok(admin.page(&person.name, content))
 }
 
-async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
-    let l = keeper.l;
-    let wanted = typed(l, &fields)?;
-    let (now, version) = person_at(&keeper, &wanted.person_id).await?;
-    unchanged(l, &fields, &now, &wanted)?;
-    if wanted.person_id == keeper.me.id && wanted.role != now.role {
-        let words = l.t(
+async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+    let l = admin.l;
+    let wanted = from_form(l, &fields)?;
+    let (now, version) = person_versioned(&admin, &wanted.person_id).await?;
+    check_unchanged(l, &fields, &now, &wanted)?;
+    if wanted.person_id == admin.me.id && wanted.role != now.role {
+        let message = l.t(
             "Свою роль изменить нельзя: попросите другого администратора",
             "Nobody changes the own role: ask another administrator",
         );
-        return Err(Trouble::new(l, words).at("person.role", words));
+        return Err(PageError::new(l, message).with_field("person.role", message));
     }
     let (id, name) = (wanted.person_id.clone(), wanted.name.clone());
     let meta = forms::meta_seen(fields.get("request"), 0, version);
-    keeper.put(v1::PutPersonRequest { meta, person: Some(wanted) }).await?;
-    Ok(then("/admin/people/one", &[("id", &id)], "saved", &name))
+    admin.put(v1::PutPersonRequest { meta, person: Some(wanted) }).await?;
+    Ok(redirect_done("/admin/people/one", &[("id", &id)], "saved", &name))
 }
 
 /// Returns the id of the person that the form acts on. Fails if it is the administrator's own, so that nobody
 /// can lock themselves out.
-fn another(keeper: &Keeper, fields: &Fields) -> Shown<String> {
-    let (l, id) = (keeper.l, fields.get("id"));
-    if id != keeper.me.id {
+fn other_person_id(admin: &Admin, fields: &Fields) -> PageResult<String> {
+    let (l, id) = (admin.l, fields.get("id"));
+    if id != admin.me.id {
         return Ok(id.to_owned());
     }
-    Err(Trouble::new(
+    Err(PageError::new(
         l,
         l.t("Это вы сами: попросите другого администратора", "This is you: ask another administrator"),
     ))
 }
 
-async fn password(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Markup> {
-    let person = person(&keeper, &another(&keeper, &fields)?).await?;
-    give(&keeper, &fields, 0, &person).await
+async fn password(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> {
+    let person = person(&admin, &other_person_id(&admin, &fields)?).await?;
+    issue_password(&admin, &fields, 0, &person).await
 }
 
-async fn close_account(keeper: &Keeper, fields: &Fields, id: &str) -> Shown<()> {
+async fn close_account(admin: &Admin, fields: &Fields, id: &str) -> PageResult<()> {
     let (meta, kind) = (forms::meta(fields.get("request"), 0), AccountKind::Operator.into());
-    match keeper.put(v1::CloseAccountRequest { meta, kind, id: id.to_owned() }).await {
-        Err(trouble) if !trouble.is("ACCOUNT_UNKNOWN") => Err(trouble),
+    match admin.put(v1::CloseAccountRequest { meta, kind, id: id.to_owned() }).await {
+        Err(error) if !error.is("ACCOUNT_UNKNOWN") => Err(error),
         _ => Ok(()),
     }
 }
 
-async fn esia(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
-    let id = another(&keeper, &fields)?;
-    let digits: String =
-        fields.get("oid").chars().filter(|sign| !sign.is_whitespace() && *sign != '№').collect();
-    let words = keeper.l.t("Номер состоит из одних цифр", "The number has digits only");
+async fn esia(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+    let id = other_person_id(&admin, &fields)?;
+    let digits: String = fields
+        .get("oid")
+        .chars()
+        .filter(|character| !character.is_whitespace() && *character != '№')
+        .collect();
+    let message = admin.l.t("Номер состоит из одних цифр", "The number has digits only");
     let oid = if digits.is_empty() { Ok(0) } else { digits.parse() };
-    let oid = oid.map_err(|_| Trouble::new(keeper.l, words).at("oid", words))?;
-    keeper
+    let oid = oid.map_err(|_| PageError::new(admin.l, message).with_field("oid", message))?;
+    admin
         .put(v1::SetEsiaLinkRequest { meta: forms::meta(fields.get("request"), 0), id: id.clone(), oid })
         .await?;
-    Ok(then("/admin/people/one", &[("id", &id)], "saved", &id))
+    Ok(redirect_done("/admin/people/one", &[("id", &id)], "saved", &id))
 }
 
-async fn close(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
-    let id = another(&keeper, &fields)?;
-    close_account(&keeper, &fields, &id).await?;
-    Ok(then("/admin/people/one", &[("id", &id)], "closed", &id))
+async fn close(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+    let id = other_person_id(&admin, &fields)?;
+    close_account(&admin, &fields, &id).await?;
+    Ok(redirect_done("/admin/people/one", &[("id", &id)], "closed", &id))
 }
 
-async fn remove(keeper: Keeper, Form(fields): Form<Fields>) -> Shown<Response> {
-    let id = another(&keeper, &fields)?;
+async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Response> {
+    let id = other_person_id(&admin, &fields)?;
     // Close the account first, so that nobody can be signed in without being in the directory.
-    close_account(&keeper, &fields, &id).await?;
+    close_account(&admin, &fields, &id).await?;
     let request =
         v1::RemovePersonRequest { meta: forms::meta(fields.get("request"), 1), person_id: id.clone() };
-    keeper.put(request).await?;
-    Ok(then("/admin/people", &[], "removed", &id))
+    admin.put(request).await?;
+    Ok(redirect_done("/admin/people", &[], "removed", &id))
 }

@@ -2,10 +2,10 @@
 
 use super::{
     fields::{Fields, letter},
-    narrow,
+    filter_box,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     ui::{
         Language,
         parts::{Field, field},
@@ -16,25 +16,25 @@ use maud::{Markup, html};
 use okno_client::v1::{self, DayHours, PriorityCategory, QueueSettings, ServiceGroup, ServiceSlots};
 
 /// A numeric queue setting: its API field name, its labels including the unit, and an accessor for its value.
-struct Number {
+struct NumericSetting {
     name: &'static str,
     ru: &'static str,
     en: &'static str,
-    of: fn(&mut QueueSettings) -> &mut Option<u32>,
+    value_mut: fn(&mut QueueSettings) -> &mut Option<u32>,
 }
 
 macro_rules! numbers {
     ($($name:ident $(. $inner:ident)?: $ru:literal $en:literal;)+) => {
-        [$(Number {
+        [$(NumericSetting {
             name: concat!("settings.", stringify!($name) $(, ".", stringify!($inner))?),
             ru: $ru,
             en: $en,
-            of: |settings| &mut settings.$name$(.get_or_insert_default().$inner)?,
+            value_mut: |settings| &mut settings.$name$(.get_or_insert_default().$inner)?,
         }),+]
     };
 }
 
-const WAITING: [Number; 9] = numbers! {
+const WAITING: [NumericSetting; 9] = numbers! {
     norm_minutes: "Норма ожидания, мин" "Norm of waiting, min";
     fairness_minutes: "Льготники и записавшиеся обгоняют не больше чем на, мин" "Priority and bookings get ahead by at most, min";
     calls_before_no_show: "Вызовов, прежде чем отметить «не пришёл»" "Calls before “did not come”";
@@ -46,7 +46,7 @@ const WAITING: [Number; 9] = numbers! {
     kiosk_pause_seconds: "Терминал не повторяет тот же талон, с (0 — повторяет)" "A kiosk does not repeat a ticket within, s (0: it does)";
 };
 
-const BOOKING: [Number; 6] = numbers! {
+const BOOKING: [NumericSetting; 6] = numbers! {
     booking.step_minutes: "Шаг записи, мин" "Step between slots, min";
     booking.horizon_days: "Запись открыта вперёд на, дней" "Days that can be booked ahead";
     booking.early_minutes: "Отметиться можно заранее за, мин" "Check in before the slot, min";
@@ -66,14 +66,14 @@ const DAYS: [(&str, &str); 7] = [
 ];
 
 /// The number of blank table rows for new entries.
-const SPARE: usize = 2;
+const BLANK_ROWS: usize = 2;
 
-fn clock(minute: u32) -> String {
-    format!("{}:{:02}", minute / 60, minute % 60)
+fn clock(parse_time: u32) -> String {
+    format!("{}:{:02}", parse_time / 60, parse_time % 60)
 }
 
 /// Parses a time of day (`9`, `9:00`, `09.00` or `0900`) into minutes since midnight, up to 24:00.
-fn minute(text: &str) -> Option<u32> {
+fn parse_time(text: &str) -> Option<u32> {
     let (hours, minutes) = match text.split_once(|letter: char| !letter.is_ascii_digit()) {
         Some(parts) => parts,
         None if text.len() > 2 => text.split_at_checked(text.len() - 2)?,
@@ -89,7 +89,7 @@ fn cell(name: &str, value: &str, words: &str) -> Markup {
     html! { input name=(name) value=(value) aria-label=(words) autocomplete="off" spellcheck="false"; }
 }
 
-fn tick(name: &str, on: bool, words: &str) -> Markup {
+fn checkbox(name: &str, on: bool, words: &str) -> Markup {
     html! { label { input type="checkbox" name=(name) value="1" checked[on]; (words) } }
 }
 
@@ -106,7 +106,7 @@ pub fn markup(l: Language, settings: &QueueSettings, services: &[v1::Service]) -
     html! {
         section.panel {
             h2 { (l.t("Часы работы", "Opening hours")) }
-            (tick("always", settings.hours.is_empty(), l.t("Круглосуточно, без выходных", "Always open")))
+            (checkbox("always", settings.hours.is_empty(), l.t("Круглосуточно, без выходных", "Always open")))
             (hours(l, &settings.hours))
             div.field {
                 label for="settings.closed_days" { (l.t("Нерабочие дни, кроме обычных выходных", "Days closed besides the usual ones")) }
@@ -122,13 +122,13 @@ pub fn markup(l: Language, settings: &QueueSettings, services: &[v1::Service]) -
         section.panel {
             h2 { (l.t("Ожидание и вызов", "Waiting and calling")) }
             (numbers(l, &WAITING, &mut settings))
-            (tick("auto_call", settings.auto_call(), l.t("Свободное окно само получает следующего посетителя", "A free window is given the next visitor")))
+            (checkbox("auto_call", settings.auto_call(), l.t("Свободное окно само получает следующего посетителя", "A free window is given the next visitor")))
         }
         section.panel {
             h2 { (l.t("Запись на время", "Booking")) }
-            (tick("booking.enabled", booking.enabled(), l.t("Запись открыта", "Booking is open")))
+            (checkbox("booking.enabled", booking.enabled(), l.t("Запись открыта", "Booking is open")))
             (numbers(l, &BOOKING, &mut settings))
-            (tick("booking.late_joins_queue", booking.late_joins_queue(), l.t("Опоздавший получает обычный талон, а не отказ", "Who comes late gets an ordinary ticket, no refusal")))
+            (checkbox("booking.late_joins_queue", booking.late_joins_queue(), l.t("Опоздавший получает обычный талон, а не отказ", "Who comes late gets an ordinary ticket, no refusal")))
         }
         section.panel {
             h2 { (l.t("Льготные категории", "Categories with priority")) }
@@ -141,10 +141,10 @@ pub fn markup(l: Language, settings: &QueueSettings, services: &[v1::Service]) -
     }
 }
 
-fn numbers(l: Language, numbers: &[Number], settings: &mut QueueSettings) -> Markup {
+fn numbers(l: Language, numbers: &[NumericSetting], settings: &mut QueueSettings) -> Markup {
     html! {
         div.numbers { @for number in numbers {
-            (field(Field { name: number.name, label: l.t(number.ru, number.en), value: &(number.of)(settings).unwrap_or_default().to_string(), digits: true, ..Field::default() }))
+            (field(Field { name: number.name, label: l.t(number.ru, number.en), value: &(number.value_mut)(settings).unwrap_or_default().to_string(), digits: true, ..Field::default() }))
         } }
     }
 }
@@ -172,7 +172,7 @@ fn categories(l: Language, categories: &[PriorityCategory]) -> Markup {
     html! {
         table.tight {
             thead { tr { th { (l.t("Категория", "Category")) } th { (l.t("Насколько раньше, %", "Head start, %")) } } }
-            tbody { @for category in categories.iter().chain(std::iter::repeat_n(&spare, SPARE)) {
+            tbody { @for category in categories.iter().chain(std::iter::repeat_n(&spare, BLANK_ROWS)) {
                 tr {
                     td { (cell("category", &category.code, l.t("Категория", "Category"))) }
                     td { (cell("weight", &if category.weight == 0 { String::new() } else { category.weight.to_string() }, l.t("Насколько раньше, %", "Head start, %"))) }
@@ -195,13 +195,13 @@ fn groups(
     html! {
         table.tight {
             thead { tr { th { (l.t("Буква", "Letter")) } th { (l.t("Название", "Name")) } } }
-            tbody { @for group in settings.groups.iter().chain(std::iter::repeat_n(&spare, SPARE)) {
+            tbody { @for group in settings.groups.iter().chain(std::iter::repeat_n(&spare, BLANK_ROWS)) {
                 tr { td { (cell("letter", &group.letter, l.t("Буква группы", "Letter of the group"))) } td { (cell("name", &group.name, l.t("Название группы", "Name of the group"))) } }
             } }
         }
         h3 { (l.t("Услуги", "Services")) }
         p { small { (l.t("Пустая буква — как в каталоге, пустой шаг — общий", "No letter: that of the catalogue; no step: the common one")) } }
-        (narrow(l, "#services"))
+        (filter_box(l, "#services"))
         table {
             thead { tr { th { (l.t("Услуга", "Service")) } th { (l.t("В каталоге", "Catalogue")) } th { (l.t("Буква здесь", "Letter here")) } th { (l.t("Шаг записи, мин", "Step of booking, min")) } } }
             tbody #services { @for service in services {
@@ -218,22 +218,22 @@ fn groups(
 }
 
 /// A parser for the submitted form that collects all validation errors.
-struct Typed<'a> {
+struct FormParser<'a> {
     l: Language,
     fields: &'a Fields,
-    wrong: Trouble,
+    invalid: PageError,
 }
 
-impl Typed<'_> {
-    fn wrong(&mut self, field: &str, words: String) {
+impl FormParser<'_> {
+    fn invalid(&mut self, field: &str, label: String) {
         // Show only the first error for each field.
-        self.wrong.fields.entry(field.to_owned()).or_insert(words);
+        self.invalid.fields.entry(field.to_owned()).or_insert(label);
     }
 
     fn number(&mut self, field: &str, text: &str) -> Option<u32> {
         let number = text.parse().ok();
         if number.is_none() {
-            self.wrong(
+            self.invalid(
                 field,
                 format!("{}: «{text}»", self.l.t("Нужно целое число", "A whole number is needed")),
             );
@@ -247,22 +247,22 @@ impl Typed<'_> {
         for ((weekday, (ru, en)), (opens, closes)) in
             (1..).zip(DAYS).zip(fields.all("opens").zip(fields.all("closes")))
         {
-            match (minute(opens), minute(closes)) {
+            match (parse_time(opens), parse_time(closes)) {
                 _ if opens.is_empty() && closes.is_empty() => {}
                 (Some(opens_minute), Some(closes_minute)) if opens_minute < closes_minute => {
                     hours.push(DayHours { weekday, opens_minute, closes_minute });
                 }
                 _ => {
-                    let words =
+                    let label =
                         l.t("нужны часы вида 9:00 и 18:00", "hours such as 9:00 and 18:00 are needed");
-                    self.wrong("opens", format!("{}: {words}", l.t(ru, en)));
+                    self.invalid("opens", format!("{}: {label}", l.t(ru, en)));
                 }
             }
         }
         if hours.is_empty() != fields.has("always") {
-            let words =
+            let label =
                 l.t("Либо часы по дням, либо «Круглосуточно»", "Either hours by day, or “Always open”");
-            self.wrong("hours", words.to_owned());
+            self.invalid("hours", label.to_owned());
         }
         hours
     }
@@ -270,12 +270,12 @@ impl Typed<'_> {
     fn closed_days(&mut self) -> Vec<String> {
         let mut days = Vec::new();
         for text in self.fields.get("settings.closed_days").split(['\n', ',', ';']).map(str::trim) {
-            match time::typed(text) {
+            match time::parse_date(text) {
                 _ if text.is_empty() => {}
                 Some(day) => days.push(day.to_string()),
                 None => {
-                    let words = self.l.t("Нужна дата вида 31.12.2026", "A date such as 31.12.2026 is needed");
-                    self.wrong("settings.closed_days", format!("{words}: «{text}»"));
+                    let label = self.l.t("Нужна дата вида 31.12.2026", "A date such as 31.12.2026 is needed");
+                    self.invalid("settings.closed_days", format!("{label}: «{text}»"));
                 }
             }
         }
@@ -295,7 +295,7 @@ impl Typed<'_> {
                 text.split(|letter: char| letter.is_whitespace() || matches!(letter, '-' | '–' | '—'));
             let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
             let day = match parts[..] {
-                [day, opens, closes] => time::typed(day).zip(minute(opens).zip(minute(closes))),
+                [day, opens, closes] => time::parse_date(day).zip(parse_time(opens).zip(parse_time(closes))),
                 _ => None,
             };
             match day {
@@ -303,11 +303,11 @@ impl Typed<'_> {
                     days.push(v1::OpenDay { day: day.to_string(), opens_minute, closes_minute });
                 }
                 None => {
-                    let words = self.l.t(
+                    let label = self.l.t(
                         "Нужны дата и часы: 04.11.2026 10:00 15:00",
                         "A date and hours are needed: 04.11.2026 10:00 15:00",
                     );
-                    self.wrong("settings.special_days", format!("{words}: «{text}»"));
+                    self.invalid("settings.special_days", format!("{label}: «{text}»"));
                 }
             }
         }
@@ -347,10 +347,10 @@ impl Typed<'_> {
                 // The service's group was removed, so it falls back to the catalogue's prefix.
                 None if before.iter().any(was_there) => {}
                 None => {
-                    let words = self
+                    let label = self
                         .l
                         .t("Сначала впишите группу в таблицу выше", "Add the group to the table above first");
-                    self.wrong("letter", format!("{words}: «{letter}»"));
+                    self.invalid("letter", format!("{label}: «{letter}»"));
                 }
             }
         }
@@ -372,28 +372,28 @@ impl Typed<'_> {
 }
 
 /// Returns `settings` with the form's values applied, or an error that lists all invalid fields.
-pub fn typed(l: Language, fields: &Fields, mut settings: QueueSettings) -> Shown<QueueSettings> {
-    let wrong = Trouble::new(
+pub fn parse(l: Language, fields: &Fields, mut settings: QueueSettings) -> PageResult<QueueSettings> {
+    let invalid = PageError::new(
         l,
         l.t("Ничего не сохранено: поправьте отмеченное", "Nothing was saved: mend what is marked"),
     );
-    let mut typed = Typed { l, fields, wrong };
+    let mut parse = FormParser { l, fields, invalid };
     for number in WAITING.iter().chain(&BOOKING) {
-        if let Some(value) = typed.number(number.name, fields.get(number.name)) {
-            *(number.of)(&mut settings) = Some(value);
+        if let Some(value) = parse.number(number.name, fields.get(number.name)) {
+            *(number.value_mut)(&mut settings) = Some(value);
         }
     }
-    settings.hours = typed.hours();
-    settings.closed_days = typed.closed_days();
-    settings.special_days = typed.special_days(settings.special_days.as_ref());
-    settings.categories = typed.categories();
-    settings.groups = typed.groups(&settings.groups);
+    settings.hours = parse.hours();
+    settings.closed_days = parse.closed_days();
+    settings.special_days = parse.special_days(settings.special_days.as_ref());
+    settings.categories = parse.categories();
+    settings.groups = parse.groups(&settings.groups);
     settings.auto_call = Some(fields.has("auto_call"));
     let booking = settings.booking.get_or_insert_default();
     booking.enabled = Some(fields.has("booking.enabled"));
     booking.late_joins_queue = Some(fields.has("booking.late_joins_queue"));
-    booking.services = typed.slots(&booking.services);
-    if typed.wrong.fields.is_empty() { Ok(settings) } else { Err(typed.wrong) }
+    booking.services = parse.slots(&booking.services);
+    if parse.invalid.fields.is_empty() { Ok(settings) } else { Err(parse.invalid) }
 }
 
 #[cfg(test)]
@@ -403,13 +403,13 @@ mod tests {
     #[test]
     fn hours_are_taken_as_people_write_them() {
         for text in ["9", "9:00", "09.00", "0900", "9-00"] {
-            assert_eq!(minute(text), Some(540), "{text}");
+            assert_eq!(parse_time(text), Some(540), "{text}");
         }
         assert_eq!(
-            (minute("24:00"), minute("24:01"), minute("9:75"), minute("утро")),
+            (parse_time("24:00"), parse_time("24:01"), parse_time("9:75"), parse_time("утро")),
             (Some(1_440), None, None, None)
         );
-        assert_eq!((minute("99999999:00"), minute("71582789:00")), (None, None));
-        assert_eq!((clock(545), minute("")), ("9:05".to_owned(), None));
+        assert_eq!((parse_time("99999999:00"), parse_time("71582789:00")), (None, None));
+        assert_eq!((clock(545), parse_time("")), ("9:05".to_owned(), None));
     }
 }

@@ -1,6 +1,6 @@
 //! The page that displays a password or code once, to be printed or read aloud.
 
-use super::Keeper;
+use super::Admin;
 use maud::{Markup, html};
 
 pub struct Secret<'a> {
@@ -10,14 +10,14 @@ pub struct Secret<'a> {
     pub label: &'a str,
     pub code: &'a str,
     /// Instructions for using the code.
-    pub how: Markup,
+    pub instructions: Markup,
     /// The URL of the Done button.
     pub back: &'a str,
 }
 
 impl Secret<'_> {
-    pub fn page(&self, keeper: &Keeper) -> Markup {
-        let l = keeper.l;
+    pub fn page(&self, admin: &Admin) -> Markup {
+        let l = admin.l;
         let groups = self.code.as_bytes().chunks(4).map(String::from_utf8_lossy);
         let content = html! {
             h1 { (self.title) }
@@ -28,7 +28,7 @@ impl Secret<'_> {
                     // The gaps between groups are only styling, so they are not copied with the code.
                     dd #secret.code { @for group in groups { span { (group) } } }
                 }
-                (self.how)
+                (self.instructions)
             }
             p { (l.t("Показывается один раз: распечатайте или запишите.", "It is shown once: print it or write it down.")) }
             p.unprinted {
@@ -36,6 +36,6 @@ impl Secret<'_> {
                 a.button.second href=(self.back) { (l.t("Готово", "Done")) }
             }
         };
-        keeper.page(self.title, content)
+        admin.page(self.title, content)
     }
 }

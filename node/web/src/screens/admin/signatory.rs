@@ -1,9 +1,9 @@
 //! The panel on a person's page that records their СНИЛС (insurance number), which determines whose signing
 //! certificates count as theirs.
 
-use super::{Keeper, fields::Fields, then};
+use super::{Admin, fields::Fields, redirect_done};
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
     ui::parts::{Field, field, request},
 };
@@ -13,13 +13,13 @@ use okno_client::v1;
 
 /// Renders the panel. It is empty for roles that do not sign, and if the call fails, as it does on a node of
 /// the previous release.
-pub(super) async fn panel(keeper: &Keeper, person: &v1::OfficePerson) -> Markup {
-    let l = keeper.l;
+pub(super) async fn panel(admin: &Admin, person: &v1::OfficePerson) -> Markup {
+    let l = admin.l;
     if !["officer", "head"].contains(&person.role.as_str()) {
         return html! {};
     }
-    let asked = v1::GetSignatoryRequest { read: None, person_id: person.person_id.clone() };
-    let Ok(known) = keeper.call(asked).await else { return html! {} };
+    let query = v1::GetSignatoryRequest { read: None, person_id: person.person_id.clone() };
+    let Ok(known) = admin.call(query).await else { return html! {} };
     let hint = l.t("От имени сотрудника принимаются только подписи, в сертификате которых этот СНИЛС. Пусто — подписывать нельзя.", "Only signatures whose certificate has this СНИЛС count as this person's. Empty: they cannot sign.");
     html! {
         form #signatory.panel method="post" action="/admin/people/signatory" {
@@ -32,10 +32,10 @@ pub(super) async fn panel(keeper: &Keeper, person: &v1::OfficePerson) -> Markup 
     }
 }
 
-pub(super) async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
+pub(super) async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
     let (person_id, snils) = (fields.get("id").to_owned(), fields.get("snils").to_owned());
-    keeper
+    admin
         .call(v1::PutSignatoryRequest { meta: forms::meta(fields.get("request"), 0), person_id, snils })
         .await?;
-    Ok(then("/admin/people/one", &[("id", fields.get("id"))], "saved", "СНИЛС"))
+    Ok(redirect_done("/admin/people/one", &[("id", fields.get("id"))], "saved", "СНИЛС"))
 }

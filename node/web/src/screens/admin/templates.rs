@@ -1,15 +1,15 @@
 //! Management of the templates of printed forms: their list, and an editor with a preview and the version
 //! history.
 
-use super::{Done, Keeper};
+use super::{Admin, Done};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
-    screens::{address, prints},
+    screens::{prints, url_with},
     server::App,
     ui::{
         Language,
-        parts::{Field, act, field, request},
+        parts::{Field, action_form, field, request},
         time,
     },
 };
@@ -34,18 +34,18 @@ pub fn routes() -> Router<Arc<App>> {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Which {
+struct TemplateParams {
     service: String,
     /// The version to display instead of the current one. 0 is the template shipped with Okno.
     version: Option<u32>,
     request: String,
 }
 
-fn place(form: &str, service: &str, more: (&str, &str)) -> String {
-    address(&format!("/admin/forms/{form}"), &[("service", service), more])
+fn url(form: &str, service: &str, more: (&str, &str)) -> String {
+    url_with(&format!("/admin/forms/{form}"), &[("service", service), more])
 }
 
-fn in_force(l: Language, form: &v1::FormSummary) -> String {
+fn current_version_label(l: Language, form: &v1::FormSummary) -> String {
     match form.last.as_ref().filter(|last| !last.reset) {
         Some(last) => format!("{} {}", l.t("версия", "version"), last.number),
         None if form.service.is_empty() => l.t("из поставки", "as shipped").to_owned(),
@@ -53,9 +53,9 @@ fn in_force(l: Language, form: &v1::FormSummary) -> String {
     }
 }
 
-async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
-    let l = keeper.l;
-    let all = keeper.call(v1::ListFormsRequest::default()).await?.forms;
+async fn list(admin: Admin, Query(done): Query<Done>) -> PageResult<Markup> {
+    let l = admin.l;
+    let all = admin.call(v1::ListFormsRequest::default()).await?.forms;
     let title = l.t("Бланки", "Forms");
     let content = html! {
         h1 { (title) }
@@ -63,8 +63,8 @@ async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
         table #forms {
             thead { tr { th { (l.t("Бланк", "Form")) } th { (l.t("Шаблон", "Template")) } th { (l.t("Что изменено", "What was changed")) } } }
             tbody { @for one in &all { tr {
-                th scope="row" { a href=(place(&one.form, &one.service, ("", ""))) { (one.name) @if !one.service.is_empty() { ": " (one.service) } } }
-                td { (in_force(l, one)) }
+                th scope="row" { a href=(url(&one.form, &one.service, ("", ""))) { (one.name) @if !one.service.is_empty() { ": " (one.service) } } }
+                td { (current_version_label(l, one)) }
                 td { @if let Some(last) = &one.last { (last.note) } }
             } } }
         }
@@ -74,45 +74,49 @@ async fn list(keeper: Keeper, Query(done): Query<Done>) -> Shown<Markup> {
             button.second { (l.t("Открыть", "Open")) }
         }
     };
-    Ok(keeper.page(title, content))
+    Ok(admin.page(title, content))
 }
 
 async fn read(
-    keeper: &Keeper,
+    admin: &Admin,
     form: &str,
     service: &str,
     version: Option<u32>,
-) -> Shown<v1::GetFormResponse> {
-    keeper
+) -> PageResult<v1::GetFormResponse> {
+    admin
         .call(v1::GetFormRequest { read: None, form: form.to_owned(), service: service.to_owned(), version })
         .await
 }
 
-async fn preview(keeper: &Keeper, form: &str, template: Bytes) -> Shown<v1::PreviewFormResponse> {
-    keeper.call(v1::PreviewFormRequest { form: form.to_owned(), template }).await
+async fn preview(admin: &Admin, form: &str, template: Bytes) -> PageResult<v1::PreviewFormResponse> {
+    admin.call(v1::PreviewFormRequest { form: form.to_owned(), template }).await
 }
 
-async fn show(keeper: Keeper, Path(form): Path<String>, Query(which): Query<Which>) -> Shown<Markup> {
-    let found = read(&keeper, &form, &which.service, which.version).await?;
+async fn show(
+    admin: Admin,
+    Path(form): Path<String>,
+    Query(params): Query<TemplateParams>,
+) -> PageResult<Markup> {
+    let found = read(&admin, &form, &params.service, params.version).await?;
     // A template that no longer validates must still open, so that it can be fixed.
-    let sheet = preview(&keeper, &form, found.template.clone().into()).await.map(|preview| preview.sheet);
+    let sheet = preview(&admin, &form, found.template.clone().into()).await.map(|preview| preview.sheet);
     let seen = found.versions.last().map_or(0, |last| last.number);
-    Ok(editor(&keeper, &found, seen, "", sheet))
+    Ok(editor(&admin, &found, seen, "", sheet))
 }
 
 fn editor(
-    keeper: &Keeper,
+    admin: &Admin,
     found: &v1::GetFormResponse,
     seen: u32,
     note: &str,
-    sheet: Shown<String>,
+    sheet: PageResult<String>,
 ) -> Markup {
-    let l = keeper.l;
+    let l = admin.l;
     let summary = found.form.clone().unwrap_or_default();
     let (form, service) = (&summary.form, &summary.service);
     let content = html! {
         h1 { (summary.name) @if !service.is_empty() { ": " (service) } }
-        p.subject { (l.t("Действует шаблон: ", "In force: ")) (in_force(l, &summary)) }
+        p.subject { (l.t("Действует шаблон: ", "In force: ")) (current_version_label(l, &summary)) }
         div.template {
             div {
                 form.panel method="post" action=(format!("/admin/forms/{form}")) enctype="multipart/form-data" {
@@ -143,7 +147,7 @@ fn editor(
             } }
         }
     };
-    keeper.page(&summary.name, content)
+    admin.page(&summary.name, content)
 }
 
 fn versions(l: Language, summary: &v1::FormSummary, versions: &[v1::FormVersion]) -> Markup {
@@ -160,36 +164,36 @@ fn versions(l: Language, summary: &v1::FormSummary, versions: &[v1::FormVersion]
                 tbody {
                     @for one in versions.iter().rev() { tr {
                         th scope="row" { @if one.reset { (one.number) } @else {
-                            a href=(place(form, service, ("version", &one.number.to_string()))) { (l.t("Версия ", "Version ")) (one.number) }
+                            a href=(url(form, service, ("version", &one.number.to_string()))) { (l.t("Версия ", "Version ")) (one.number) }
                         } }
                         td { (time::moment(one.at.as_ref(), 0)) @if let Some(by) = &one.by { ", " (by.id) } }
                         td { @if one.reset { (l.t("Свой шаблон отменён", "Taken back")) } @else { (one.note) } }
                     } }
-                    tr { th scope="row" colspan="3" { a href=(place(form, service, ("version", "0"))) { (l.t("Из поставки", "As shipped")) } } }
+                    tr { th scope="row" colspan="3" { a href=(url(form, service, ("version", "0"))) { (l.t("Из поставки", "As shipped")) } } }
                 }
             }
             @if summary.last.as_ref().is_some_and(|last| !last.reset) {
-                (act(&format!("/admin/forms/{form}/reset"), back, "", "small", html! { input type="hidden" name="service" value=(service); }))
+                (action_form(&format!("/admin/forms/{form}/reset"), back, "", "small", html! { input type="hidden" name="service" value=(service); }))
             }
         }
     }
 }
 
 fn saved(what: &str) -> Response {
-    Redirect::to(&address("/admin/forms", &[("done", "saved"), ("what", what)])).into_response()
+    Redirect::to(&url_with("/admin/forms", &[("done", "saved"), ("what", what)])).into_response()
 }
 
-async fn change(keeper: Keeper, Path(form): Path<String>, mut parts: Multipart) -> Shown {
-    let l = keeper.l;
-    let unread = |_| {
-        Trouble::new(
+async fn change(admin: Admin, Path(form): Path<String>, mut parts: Multipart) -> PageResult {
+    let l = admin.l;
+    let read_failed = |_| {
+        PageError::new(
             l,
             l.t("Шаблон слишком велик или не дошёл", "The template is too large, or did not arrive"),
         )
     };
     let mut sent = BTreeMap::new();
-    while let Some(part) = parts.next_field().await.map_err(unread)? {
-        sent.insert(part.name().unwrap_or_default().to_owned(), part.bytes().await.map_err(unread)?);
+    while let Some(part) = parts.next_field().await.map_err(read_failed)? {
+        sent.insert(part.name().unwrap_or_default().to_owned(), part.bytes().await.map_err(read_failed)?);
     }
     let text =
         |name: &str| String::from_utf8_lossy(sent.get(name).map_or(&[], |bytes| &bytes[..])).into_owned();
@@ -197,21 +201,21 @@ async fn change(keeper: Keeper, Path(form): Path<String>, mut parts: Multipart) 
     let template =
         sent.get("file").filter(|file| !file.is_empty()).or(sent.get("text")).cloned().unwrap_or_default();
     let (service, note, seen) = (text("service"), text("note"), text("seen").parse().unwrap_or_default());
-    let mut found = read(&keeper, &form, &service, None).await?;
+    let mut found = read(&admin, &form, &service, None).await?;
     if text("act") != "save" {
-        let preview = preview(&keeper, &form, template).await?;
+        let preview = preview(&admin, &form, template).await?;
         found.template = preview.template;
-        return Ok(editor(&keeper, &found, seen, &note, Ok(preview.sheet)).into_response());
+        return Ok(editor(&admin, &found, seen, &note, Ok(preview.sheet)).into_response());
     }
     let meta = forms::meta(&text("request"), 0);
-    keeper.put(v1::PutFormRequest { meta, form, service, template, note, seen: Some(seen) }).await?;
+    admin.put(v1::PutFormRequest { meta, form, service, template, note, seen: Some(seen) }).await?;
     Ok(saved(&found.form.unwrap_or_default().name))
 }
 
-async fn reset(keeper: Keeper, Path(form): Path<String>, Form(which): Form<Which>) -> Shown {
-    let name = read(&keeper, &form, &which.service, None).await?.form.unwrap_or_default().name;
-    keeper
-        .call(v1::ResetFormRequest { meta: forms::meta(&which.request, 0), form, service: which.service })
+async fn reset(admin: Admin, Path(form): Path<String>, Form(params): Form<TemplateParams>) -> PageResult {
+    let name = read(&admin, &form, &params.service, None).await?.form.unwrap_or_default().name;
+    admin
+        .call(v1::ResetFormRequest { meta: forms::meta(&params.request, 0), form, service: params.service })
         .await?;
     Ok(saved(&name))
 }

@@ -1,18 +1,18 @@
 //! Management of an office's service windows: the tickets that each one serves, and its workstation.
 
 use super::{
-    Keeper, devices,
+    Admin, check_unchanged, devices,
     fields::{Fields, letter},
-    offices, queue, seen, then, unchanged,
+    offices, queue, record_digest, redirect_done,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
-    screens::{address, lists::every},
+    screens::{lists::every, url_with},
     server::App,
     ui::{
         Language, labels,
-        parts::{Field, field, note, nothing, request},
+        parts::{Field, empty_message, field, note, request},
     },
 };
 use axum::{
@@ -36,25 +36,25 @@ pub fn routes() -> Router<Arc<App>> {
 
 /// Renders the table of an office's windows with their current state.
 pub async fn table(
-    keeper: &Keeper,
+    admin: &Admin,
     office: &v1::Office,
     windows: &[v1::Window],
     accounts: &[v1::Account],
-) -> Shown<Markup> {
-    let l = keeper.l;
+) -> PageResult<Markup> {
+    let l = admin.l;
     let desks = v1::ListDesksRequest { office: office.code.clone(), ..Default::default() };
-    let desks = keeper.call(desks).await?.desks;
+    let desks = admin.call(desks).await?.desks;
     let open =
         |number: &str| desks.iter().any(|desk| desk.window == number && desk.state() != DeskState::Closed);
     let edit =
-        |number: &str| address("/admin/offices/window", &[("office", &office.code), ("number", number)]);
-    let (groups, services) = tickets(keeper, &office.code).await?;
-    let nobodys = letters::uncalled(&letters::letters(&groups, &services), windows);
+        |number: &str| url_with("/admin/offices/window", &[("office", &office.code), ("number", number)]);
+    let (groups, services) = tickets(admin, &office.code).await?;
+    let unserved = letters::uncalled(&letters::letters(&groups, &services), windows);
     Ok(html! {
-        @if !nobodys.is_empty() {
-            (note(l, false, &format!("{} {}", l.t("Талоны с этими буквами не вызовет ни одно окно:", "No window calls tickets of these letters:"), nobodys.join(", "))))
+        @if !unserved.is_empty() {
+            (note(l, false, &format!("{} {}", l.t("Талоны с этими буквами не вызовет ни одно окно:", "No window calls tickets of these letters:"), unserved.join(", "))))
         }
-        @if windows.is_empty() { (nothing(l.t("Окон пока нет", "There are no windows yet"))) }
+        @if windows.is_empty() { (empty_message(l.t("Окон пока нет", "There are no windows yet"))) }
         @else {
             table #windows {
                 thead { tr { th { (l.t("Окно", "Window")) } th { (l.t("Сейчас", "Now")) } th { (l.t("Группы талонов", "Ticket groups")) } th { (l.t("Компьютер", "Computer")) } th { span.unseen { (l.t("Действия", "Actions")) } } } }
@@ -64,7 +64,7 @@ pub async fn table(
                         td { @if open(&window.number) { (l.t("открыто", "open")) } @else { (l.t("закрыто", "closed")) } }
                         td { @if window.ticket_groups.is_empty() { (l.t("все", "all")) } @else { (window.ticket_groups.join(", ")) } }
                         td { (devices::state(l, AccountKind::Workstation, &window.workstation, accounts, office.utc_offset_minutes)) }
-                        td.actions { (devices::connect(l, AccountKind::Workstation, &devices::workstation(window), [&office.code, &window.number], "")) }
+                        td.actions { (devices::code_button(l, AccountKind::Workstation, &devices::workstation(window), [&office.code, &window.number], "")) }
                     }
                 } }
             }
@@ -74,7 +74,7 @@ pub async fn table(
 }
 
 #[derive(Debug, Deserialize)]
-struct Place {
+struct WindowQuery {
     office: String,
     /// The window's number, or empty to add a new window.
     #[serde(default)]
@@ -82,15 +82,15 @@ struct Place {
 }
 
 /// Fetches the two sources of ticket prefixes: the office's own groups and the catalogue's services.
-async fn tickets(keeper: &Keeper, office: &str) -> Shown<(Vec<v1::ServiceGroup>, Vec<v1::Service>)> {
+async fn tickets(admin: &Admin, office: &str) -> PageResult<(Vec<v1::ServiceGroup>, Vec<v1::Service>)> {
     let settings = v1::GetQueueSettingsRequest { office: office.to_owned(), ..Default::default() };
-    let groups = keeper.call(settings).await?.settings.unwrap_or_default().groups;
-    let services = every!(keeper.call, ListServicesRequest {}, services);
+    let groups = admin.call(settings).await?.settings.unwrap_or_default().groups;
+    let services = every!(admin.call, ListServicesRequest {}, services);
     Ok((groups, services))
 }
 
 /// Maps each ticket prefix to the names of the groups, authorities or purposes that use it.
-fn named(l: Language, letters: letters::Letters<'_>) -> BTreeMap<String, String> {
+fn prefix_labels(l: Language, letters: letters::Letters<'_>) -> BTreeMap<String, String> {
     let name = |of: &letters::Of<'_>| match of {
         letters::Of::Group(group) => group.name.clone(),
         letters::Of::Service(service) => {
@@ -113,17 +113,17 @@ fn named(l: Language, letters: letters::Letters<'_>) -> BTreeMap<String, String>
     letters.into_iter().map(|(letter, of)| (letter.to_owned(), names(of))).collect()
 }
 
-async fn one(keeper: Keeper, Query(place): Query<Place>) -> Shown<Markup> {
-    let l = keeper.l;
-    let (office, windows) = offices::read(&keeper, &place.office).await?;
-    let adding = place.number.is_empty();
-    let window = windows.into_iter().find(|window| window.number == place.number);
+async fn one(admin: Admin, Query(query): Query<WindowQuery>) -> PageResult<Markup> {
+    let l = admin.l;
+    let (office, windows) = offices::read(&admin, &query.office).await?;
+    let adding = query.number.is_empty();
+    let window = windows.into_iter().find(|window| window.number == query.number);
     if window.is_none() && !adding {
-        return Err(Trouble::not_found(l));
+        return Err(PageError::not_found(l));
     }
     let window = window.unwrap_or_else(|| v1::Window { office: office.code.clone(), ..Default::default() });
-    let (groups, services) = tickets(&keeper, &office.code).await?;
-    let mut letters = named(l, letters::letters(&groups, &services));
+    let (groups, services) = tickets(&admin, &office.code).await?;
+    let mut letters = prefix_labels(l, letters::letters(&groups, &services));
     for letter in &window.ticket_groups {
         letters.entry(letter.clone()).or_default();
     }
@@ -140,7 +140,7 @@ async fn one(keeper: Keeper, Query(place): Query<Place>) -> Shown<Markup> {
             @if adding { (field(Field { name: "window.number", label: l.t("Номер", "Number"), hint: l.t("Как его называют и показывают: 5 или 12А", "As it is spoken and shown: 5 or 12А"), required: true, focus: true, ..Field::default() })) }
             @else {
                 input type="hidden" name="window.number" value=(window.number);
-                input type="hidden" name="seen" value=(seen(&window));
+                input type="hidden" name="seen" value=(record_digest(&window));
             }
             fieldset {
                 legend { (l.t("Какие талоны обслуживает", "Which tickets it serves")) }
@@ -163,11 +163,11 @@ async fn one(keeper: Keeper, Query(place): Query<Place>) -> Shown<Markup> {
             }
         }
     };
-    Ok(keeper.page(&title, content))
+    Ok(admin.page(&title, content))
 }
 
-async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
-    let l = keeper.l;
+async fn save(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+    let l = admin.l;
     let text = |name: &str| fields.get(name).to_owned();
     // Convert a new window's letters to Cyrillic, because the number is announced in Russian. An existing
     // number is left unchanged.
@@ -178,40 +178,40 @@ async fn save(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
         ticket_groups: fields.all("window.ticket_groups").map(str::to_owned).collect(),
         workstation: text("window.workstation"),
     };
-    let (office, windows, version) = offices::read_at(&keeper, &wanted.office).await?;
+    let (office, windows, version) = offices::read_versioned(&admin, &wanted.office).await?;
     match windows.iter().find(|window| window.number == wanted.number) {
         Some(now) if !fields.has("seen") && *now != wanted => {
-            let words = l.t("Такое окно уже есть", "There is such a window already");
-            return Err(Trouble::new(l, words).at("window.number", words));
+            let message = l.t("Такое окно уже есть", "There is such a window already");
+            return Err(PageError::new(l, message).with_field("window.number", message));
         }
-        Some(now) => unchanged(l, &fields, now, &wanted)?,
+        Some(now) => check_unchanged(l, &fields, now, &wanted)?,
         None => {}
     }
-    let words = format!("{} {}", l.t("окно", "window"), wanted.number);
-    keeper
+    let message = format!("{} {}", l.t("окно", "window"), wanted.number);
+    admin
         .put(v1::PutWindowRequest {
             meta: forms::meta_seen(fields.get("request"), 0, version),
             window: Some(wanted),
         })
         .await?;
-    Ok(then("/admin/offices/one", &[("code", &office.code)], "saved", &words))
+    Ok(redirect_done("/admin/offices/one", &[("code", &office.code)], "saved", &message))
 }
 
 /// Fetches the office's tickets whose visitors are still present: waiting, postponed, called or being served.
-pub async fn present(keeper: &Keeper, office: &str) -> Shown<Vec<v1::Ticket>> {
+pub async fn active_tickets(admin: &Admin, office: &str) -> PageResult<Vec<v1::Ticket>> {
     let states = || {
         [TicketState::Waiting, TicketState::PutOff, TicketState::Called, TicketState::InService]
             .map(i32::from)
             .to_vec()
     };
-    Ok(every!(keeper.call, ListTicketsRequest { office: office.to_owned(), states: states() }, tickets))
+    Ok(every!(admin.call, ListTicketsRequest { office: office.to_owned(), states: states() }, tickets))
 }
 
-async fn remove(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
-    let l = keeper.l;
+async fn remove(admin: Admin, Form(fields): Form<Fields>) -> PageResult {
+    let l = admin.l;
     let (office, number) = (fields.get("window.office").to_owned(), fields.get("window.number").to_owned());
     if !fields.has("sure") {
-        let (_, windows) = offices::read(&keeper, &office).await?;
+        let (_, windows) = offices::read(&admin, &office).await?;
         let serves = |window: &v1::Window, group: &String| {
             window.ticket_groups.is_empty() || window.ticket_groups.contains(group)
         };
@@ -220,45 +220,45 @@ async fn remove(keeper: Keeper, Form(fields): Form<Fields>) -> Shown {
             [&ticket.window, &ticket.bound_window].contains(&&number)
                 || !others.iter().any(|window| serves(window, &ticket.group))
         };
-        let tickets: Vec<String> = present(&keeper, &office)
+        let tickets: Vec<String> = active_tickets(&admin, &office)
             .await?
             .into_iter()
             .filter(affected)
             .map(|ticket| ticket.number)
             .collect();
         if !tickets.is_empty() {
-            let words = format!(
+            let message = format!(
                 "{} {}: {}.",
                 l.t("Этих посетителей обслуживает только окно", "These visitors are served only at window"),
                 number,
                 tickets.join(", ")
             );
-            return Ok(keeper.warning(
+            return Ok(admin.confirm_page(
                 ["/admin/offices/window/remove", &offices::address(&office)],
                 &fields,
-                &words,
+                &message,
                 l.t("Всё равно удалить окно", "Remove the window all the same"),
             ));
         }
     }
     if !fields.has("sure") {
         let without = v1::ListBookingsRequest { without_window: number.clone(), ..Default::default() };
-        let days = queue::hindered(&keeper, &office, without).await?;
+        let days = queue::affected_bookings(&admin, &office, without).await?;
         if !days.is_empty() {
-            let words = l.t(
+            let message = l.t(
                 "Без этого окна не состоятся записанные приёмы:",
                 "Without this window visits that are booked cannot take place:",
             );
-            return Ok(keeper.warning(
+            return Ok(admin.confirm_page(
                 ["/admin/offices/window/remove", &offices::address(&office)],
                 &fields,
-                &format!("{words} {days}"),
+                &format!("{message} {days}"),
                 l.t("Всё равно удалить окно", "Remove the window all the same"),
             ));
         }
     }
     let meta = forms::meta(fields.get("request"), 0);
-    keeper.put(v1::RemoveWindowRequest { meta, office: office.clone(), number: number.clone() }).await?;
-    let words = format!("{} {number}", l.t("окно", "window"));
-    Ok(then("/admin/offices/one", &[("code", &office)], "removed", &words))
+    admin.put(v1::RemoveWindowRequest { meta, office: office.clone(), number: number.clone() }).await?;
+    let message = format!("{} {number}", l.t("окно", "window"));
+    Ok(redirect_done("/admin/offices/one", &[("code", &office)], "removed", &message))
 }

@@ -9,7 +9,7 @@ mod progress;
 mod visits;
 
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     server::App,
     ui::{
         Language, page,
@@ -38,7 +38,7 @@ pub fn routes() -> Router<Arc<App>> {
 /// The fields of all forms on these pages. Every form includes the receipt's number and code.
 #[derive(Deserialize, Default)]
 #[serde(default)]
-struct Asked {
+struct ReceiptForm {
     number: String,
     code: String,
     request: String,
@@ -49,7 +49,7 @@ struct Asked {
     visit: String,
 }
 
-impl Asked {
+impl ReceiptForm {
     fn receipt(&self) -> Option<v1::Receipt> {
         Some(v1::Receipt { number: self.number.clone(), code: self.code.clone() })
     }
@@ -96,39 +96,39 @@ async fn begin(visit: Visit) -> Markup {
     frame(l, title, content)
 }
 
-async fn show(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
-    complete(visit.l, &asked.number, &asked.code)?;
-    progress::show(&visit, &asked, "").await
+async fn show(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Markup> {
+    check_digits(visit.l, &form.number, &form.code)?;
+    progress::show(&visit, &form, "").await
 }
 
 /// Checks that the case number and code have the right number of digits. This runs before calling the
 /// cluster, where each wrong receipt uses up one of a few allowed attempts.
-pub(super) fn complete(l: Language, number: &str, code: &str) -> Shown<()> {
+pub(super) fn check_digits(l: Language, number: &str, code: &str) -> PageResult<()> {
     let digits = |text: &str| text.chars().filter(char::is_ascii_digit).count();
-    let mut trouble = Trouble::new(l, "");
+    let mut error = PageError::new(l, "");
     for (name, typed, expected) in [("number", number, NUMBER_DIGITS), ("code", code, CODE_DIGITS)] {
         let found = digits(typed);
         if found != expected {
-            let words = match l {
+            let message = match l {
                 Language::Russian => format!("Здесь {expected} цифр, а введено {found}"),
                 Language::English => format!("It has {expected} digits, and {found} were typed"),
             };
-            trouble = trouble.at(name, words);
+            error = error.with_field(name, message);
         }
     }
-    if trouble.fields.is_empty() { Ok(()) } else { Err(trouble) }
+    if error.fields.is_empty() { Ok(()) } else { Err(error) }
 }
 
 /// Adds an explanation and an alternative to the error for too many attempts.
-fn kindly(mut trouble: Trouble) -> Trouble {
-    if trouble.is("TRIES_EXHAUSTED") {
-        let more = trouble.l.t(
+fn explain_lockout(mut error: PageError) -> PageError {
+    if error.is("TRIES_EXHAUSTED") {
+        let more = error.l.t(
             " Так мы бережём ваше дело от чужих глаз. Ответ можно узнать и в офисе, с паспортом.",
             " This keeps your case from strangers. You can also ask at the office, with your passport.",
         );
-        trouble.text.push_str(more);
+        error.text.push_str(more);
     }
-    trouble
+    error
 }
 
 #[cfg(test)]
@@ -138,8 +138,8 @@ mod tests {
     #[test]
     fn a_receipt_is_taken_as_people_type_it() {
         let check = |number: &str, code: &str| {
-            complete(Language::Russian, number, code)
-                .map_err(|trouble| trouble.fields.into_keys().collect::<Vec<_>>())
+            check_digits(Language::Russian, number, code)
+                .map_err(|error| error.fields.into_keys().collect::<Vec<_>>())
         };
         assert_eq!(check("100 0000-0018", "123 456"), Ok(()));
         assert_eq!(check("100 0000 001", "12345"), Err(vec!["code".to_owned(), "number".to_owned()]));

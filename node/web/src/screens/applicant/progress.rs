@@ -1,8 +1,8 @@
 //! Describes a case to the applicant in plain language: its status, what to do, and by when.
 
-use super::{Asked, frame, kindly, visits};
+use super::{ReceiptForm, explain_lockout, frame, visits};
 use crate::{
-    error::Shown,
+    error::PageResult,
     ui::{Language, labels, parts::note, time},
     visit::Visit,
 };
@@ -11,25 +11,25 @@ use maud::{Markup, html};
 use okno_client::v1::{self, CaseOutcome, CaseState};
 
 /// Renders the status page of a case. `done` is a success message for the action just performed, or empty.
-pub async fn show(visit: &Visit, asked: &Asked, done: &str) -> Shown<Markup> {
+pub async fn show(visit: &Visit, asked: &ReceiptForm, done: &str) -> PageResult<Markup> {
     let l = visit.l;
     let request = v1::GetProgressRequest { receipt: asked.receipt(), ..Default::default() };
-    let progress = visit.call(request).await.map_err(kindly)?;
-    let said = Said::of(l, progress.state(), progress.outcome());
+    let progress = visit.call(request).await.map_err(explain_lockout)?;
+    let status = StatusText::of(l, progress.state(), progress.outcome());
     let ready = progress.state() == CaseState::ReadyForIssue;
     let content = html! {
         @if !done.is_empty() { (note(l, true, done)) }
         section.state data-state=(progress.state().as_str_name()) {
-            h1 { (said.title) }
-            p { (said.text) }
-            @if !said.next.is_empty() { p.next { (said.next) } }
+            h1 { (status.title) }
+            p { (status.text) }
+            @if !status.next.is_empty() { p.next { (status.next) } }
             @if ready && !progress.keep_until.is_empty() {
                 p { (l.t("Храним до: ", "Kept until: ")) strong { (day(l, &progress.keep_until)) } }
             }
             @if progress.state() == CaseState::Suspended && !progress.suspended_until.is_empty() {
                 p { (l.t("Приостановлено до: ", "Suspended until: ")) strong { (day(l, &progress.suspended_until)) } }
             }
-            @if said.waiting { @if let Some(deadline) = &progress.deadline { (due(l, deadline)) } }
+            @if status.waiting { @if let Some(deadline) = &progress.deadline { (due(l, deadline)) } }
         }
         (visits::booked(l, asked, &progress))
         dl {
@@ -49,7 +49,7 @@ pub async fn show(visit: &Visit, asked: &Asked, done: &str) -> Shown<Markup> {
             a.button.second href="/status" { (l.t("Другое дело", "Another case")) }
         }
     };
-    Ok(frame(l, said.title, content))
+    Ok(frame(l, status.title, content))
 }
 
 /// Renders the date by which the authority's answer is due, or was due.
@@ -74,7 +74,7 @@ fn day(l: Language, date: &str) -> String {
 }
 
 /// The plain-language description of a case's state, written for a reader with no knowledge of the process.
-struct Said {
+struct StatusText {
     title: &'static str,
     text: &'static str,
     /// The instruction that tells the applicant what to do next, or empty if there is none.
@@ -83,7 +83,7 @@ struct Said {
     waiting: bool,
 }
 
-impl Said {
+impl StatusText {
     fn of(l: Language, state: CaseState, outcome: CaseOutcome) -> Self {
         let nothing = l.t("От вас ничего не нужно.", "You need not do anything.");
         let refusal = outcome == CaseOutcome::Refusal;

@@ -1,12 +1,12 @@
 //! Lets an applicant list free time slots by day, book a visit and cancel it.
 
-use super::{Asked, frame, kindly, progress};
+use super::{ReceiptForm, explain_lockout, frame, progress};
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
     ui::{
         Language,
-        parts::{note, nothing, request},
+        parts::{empty_message, note, request},
         time,
     },
     visit::Visit,
@@ -18,10 +18,10 @@ use maud::{Markup, html};
 use okno_client::v1::{self, BookingHindrance, CaseState};
 
 /// The number of days ahead for which slots are listed. It matches the default booking horizon of an office.
-const DAYS: i64 = 14;
+const DAYS_AHEAD: i64 = 14;
 
 /// Renders the applicant's booked visits, or a button to book one.
-pub fn booked(l: Language, asked: &Asked, progress: &v1::GetProgressResponse) -> Markup {
+pub fn booked(l: Language, asked: &ReceiptForm, progress: &v1::GetProgressResponse) -> Markup {
     let over = [CaseState::Draft, CaseState::Issued, CaseState::Withdrawn, CaseState::Archived];
     html! {
         @for visit in &progress.visits {
@@ -29,7 +29,7 @@ pub fn booked(l: Language, asked: &Asked, progress: &v1::GetProgressResponse) ->
             section.visit {
                 h2 { (l.t("Вы записаны", "You have an appointment")) }
                 p { strong { (moment(l, visit.slot.as_ref(), progress.utc_offset_minutes)) } }
-                @if let Some(words) = hindered(l, visit.hindrance()) {
+                @if let Some(words) = hindrance_text(l, visit.hindrance()) {
                     (note(l, false, words))
                     p { (l.t("Отмените эту запись и выберите другое время.", "Cancel this appointment and choose another time.")) }
                 }
@@ -55,7 +55,7 @@ pub fn booked(l: Language, asked: &Asked, progress: &v1::GetProgressResponse) ->
 }
 
 /// Returns the reason why a booked visit cannot take place, or `None` if it can.
-fn hindered(l: Language, hindrance: BookingHindrance) -> Option<&'static str> {
+fn hindrance_text(l: Language, hindrance: BookingHindrance) -> Option<&'static str> {
     Some(match hindrance {
         BookingHindrance::Unspecified => return None,
         BookingHindrance::Closed => {
@@ -76,14 +76,14 @@ fn moment(l: Language, slot: Option<&prost_types::Timestamp>, offset: i32) -> St
 }
 
 /// Renders all free slots on one page, so that booking takes a single tap.
-pub async fn times(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
+pub async fn times(visit: Visit, Form(asked): Form<ReceiptForm>) -> PageResult<Markup> {
     let l = visit.l;
     let receipt = asked.receipt();
-    let asks = v1::GetProgressRequest { receipt: receipt.clone(), ..Default::default() };
-    let place = visit.call(asks).await.map_err(kindly)?;
+    let query = v1::GetProgressRequest { receipt: receipt.clone(), ..Default::default() };
+    let place = visit.call(query).await.map_err(explain_lockout)?;
     let offset = place.utc_offset_minutes;
     let today = time::today(offset);
-    let days = (0..DAYS).filter_map(|days| today.checked_add(days.days()).ok());
+    let days = (0..DAYS_AHEAD).filter_map(|days| today.checked_add(days.days()).ok());
     let free = try_join_all(days.map(async |day| {
         let request = v1::ListVisitSlotsRequest {
             receipt: receipt.clone(),
@@ -92,14 +92,14 @@ pub async fn times(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
         };
         Ok((day, visit.call(request).await?.slots))
     }));
-    let mut free = free.await.map_err(kindly)?;
+    let mut free = free.await.map_err(explain_lockout)?;
     free.retain(|(_, slots)| !slots.is_empty());
     let title = l.t("Когда вам удобно?", "When does it suit you?");
     let content = html! {
         h1 { (title) }
         p { (place.office_name) ", " (place.office_address) }
         @if free.is_empty() {
-            (nothing(l.t("Свободного времени нет. Можно прийти без записи и взять талон.", "There is no free time. You can come without and take a ticket.")))
+            (empty_message(l.t("Свободного времени нет. Можно прийти без записи и взять талон.", "There is no free time. You can come without and take a ticket.")))
         }
         form.times method="post" action="/status/book" {
             (request()) (asked.fields())
@@ -115,27 +115,27 @@ pub async fn times(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
     Ok(frame(l, title, content))
 }
 
-pub async fn book(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
+pub async fn book(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Markup> {
     let request = v1::BookVisitRequest {
-        meta: forms::meta(&asked.request, 0),
-        receipt: asked.receipt(),
-        slot: Some(prost_types::Timestamp { seconds: asked.slot, nanos: 0 }),
+        meta: forms::meta(&form.request, 0),
+        receipt: form.receipt(),
+        slot: Some(prost_types::Timestamp { seconds: form.slot, nanos: 0 }),
     };
     let done = match visit.call(request).await {
         Ok(_) => visit.l.t("Время за вами", "The time is yours"),
         // The form may have been submitted twice. The status page shows which visit is booked.
-        Err(trouble) if trouble.is("VISIT_BOOKED") => "",
-        Err(trouble) => return Err(kindly(trouble)),
+        Err(error) if error.is("VISIT_BOOKED") => "",
+        Err(error) => return Err(explain_lockout(error)),
     };
-    progress::show(&visit, &asked, done).await
+    progress::show(&visit, &form, done).await
 }
 
-pub async fn cancel(visit: Visit, Form(asked): Form<Asked>) -> Shown<Markup> {
+pub async fn cancel(visit: Visit, Form(form): Form<ReceiptForm>) -> PageResult<Markup> {
     let request = v1::CancelVisitRequest {
-        meta: forms::meta(&asked.request, 0),
-        receipt: asked.receipt(),
-        booking: Some(v1::BookingRef { day: asked.day.clone(), code: asked.visit.clone() }),
+        meta: forms::meta(&form.request, 0),
+        receipt: form.receipt(),
+        booking: Some(v1::BookingRef { day: form.day.clone(), code: form.visit.clone() }),
     };
-    visit.call(request).await.map_err(kindly)?;
-    progress::show(&visit, &asked, visit.l.t("Запись отменена", "The appointment was cancelled")).await
+    visit.call(request).await.map_err(explain_lockout)?;
+    progress::show(&visit, &form, visit.l.t("Запись отменена", "The appointment was cancelled")).await
 }

@@ -4,11 +4,11 @@
 //! has arrived, and is closed as soon as the cluster fails a liveness check. The page then reports the outage
 //! and tries the other nodes.
 
-use super::{Place, office};
+use super::{BoardConfig, office};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     live::Stop,
-    office::Line,
+    office::LinkWatch,
     ui::{Language, time},
     visit::Device,
 };
@@ -31,54 +31,54 @@ use std::time::Duration;
 use tokio::time::{Instant, interval, sleep, timeout};
 
 /// How often the browser is pinged and the displayed clock is updated.
-const PING_EVERY: Duration = Duration::from_secs(4);
+const PING_INTERVAL: Duration = Duration::from_secs(4);
 /// The connection is closed if the browser has answered no ping for this long.
-const SILENCE_MAX: Duration = Duration::from_secs(14);
+const PONG_TIMEOUT: Duration = Duration::from_secs(14);
 /// The interval of the cluster liveness check, followed by its timeout, which is longer than a leader
 /// election. The check is needed because a node cut off from the others would keep showing stale calls.
-const ASK_EVERY: Duration = Duration::from_secs(5);
-const ASK_WITHIN: Duration = Duration::from_secs(6);
+const PROBE_INTERVAL: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(6);
 /// How long a new call blinks, in milliseconds.
-const FRESH_MS: i64 = 30_000;
+const BLINK_MS: i64 = 30_000;
 
 pub async fn serve(
     device: Device,
-    Query(place): Query<Place>,
+    Query(config): Query<BoardConfig>,
     Extension(stop): Extension<Stop>,
     upgrade: WebSocketUpgrade,
-) -> Shown<Response> {
-    let mut watch = Watch::new(&device, &place);
-    let (office, first) = tokio::join!(office(&device, &place.office), watch.next());
+) -> PageResult<Response> {
+    let mut watch = Watch::new(&device, &config);
+    let (office, first) = tokio::join!(office(&device, &config.office), watch.next());
     let offset = office?.utc_offset_minutes;
     let mut board = Board::default();
-    board.take(&first.map_err(|error| Trouble::of(device.l, &error))?);
-    Ok(crate::live::small(upgrade)
-        .on_upgrade(move |socket| follow(device, place, offset, board, watch, socket, stop)))
+    board.take(&first.map_err(|error| PageError::of(device.l, &error))?);
+    Ok(crate::live::with_small_buffers(upgrade)
+        .on_upgrade(move |socket| follow(device, config, offset, board, watch, socket, stop)))
 }
 
 /// A stream of board frames, which restarts when an office server switches between the cluster and its own
 /// replica.
 struct Watch {
     frames: BoardWatch,
-    line: Line,
+    link: LinkWatch,
     device: Device,
-    place: Place,
+    config: BoardConfig,
 }
 
 impl Watch {
-    fn new(device: &Device, place: &Place) -> Self {
+    fn new(device: &Device, config: &BoardConfig) -> Self {
         let settings = &device.visit.app.settings;
-        let request = v1::WatchBoardRequest { office: place.office.clone(), ..Default::default() };
+        let request = v1::WatchBoardRequest { office: config.office.clone(), ..Default::default() };
         let open = if settings.office.is_some() { BoardWatch::afresh } else { BoardWatch::new };
         let frames = open(device.client.clone(), request);
-        Self { frames, line: Line::of(settings), device: device.clone(), place: place.clone() }
+        Self { frames, link: LinkWatch::of(settings), device: device.clone(), config: config.clone() }
     }
 
     async fn next(&mut self) -> Result<v1::WatchBoardResponse, CallError> {
         loop {
             tokio::select! {
                 frame = self.frames.next() => return frame,
-                () = self.line.switched() => *self = Self::new(&self.device, &self.place),
+                () = self.link.switched() => *self = Self::new(&self.device, &self.config),
             }
         }
     }
@@ -86,7 +86,7 @@ impl Watch {
 
 async fn follow(
     device: Device,
-    place: Place,
+    config: BoardConfig,
     offset: i32,
     mut board: Board,
     watch: Watch,
@@ -95,15 +95,15 @@ async fn follow(
 ) {
     let (mut down, mut up) = socket.split();
     let frames = stream::unfold(watch, async |mut watch| Some((watch.next().await, watch)));
-    let there = stream::unfold((), async |()| {
-        sleep(ASK_EVERY).await;
-        let answer = timeout(ASK_WITHIN, office(&device, &place.office)).await;
+    let probes = stream::unfold((), async |()| {
+        sleep(PROBE_INTERVAL).await;
+        let answer = timeout(PROBE_TIMEOUT, office(&device, &config.office)).await;
         matches!(answer, Ok(Ok(_))).then_some(((), ()))
     });
-    tokio::pin!(frames, there);
-    let mut ping = interval(PING_EVERY);
-    let mut heard = Instant::now();
-    let mut shown = Value::Null;
+    tokio::pin!(frames, probes);
+    let mut ping = interval(PING_INTERVAL);
+    let mut last_pong = Instant::now();
+    let mut last_sent = Value::Null;
     loop {
         tokio::select! {
             () = stop.stopped() => {
@@ -111,37 +111,37 @@ async fn follow(
                 return;
             }
             message = up.next() => match message {
-                Some(Ok(Message::Pong(_))) => heard = Instant::now(),
+                Some(Ok(Message::Pong(_))) => last_pong = Instant::now(),
                 Some(Ok(Message::Close(_)) | Err(_)) | None => return,
                 Some(Ok(_)) => {}
             },
             _ = ping.tick() => {
-                if heard.elapsed() > SILENCE_MAX || down.send(Message::Ping(Vec::new().into())).await.is_err() {
+                if last_pong.elapsed() > PONG_TIMEOUT || down.send(Message::Ping(Vec::new().into())).await.is_err() {
                     return;
                 }
             }
-            asked = there.next() => if asked.is_none() { return },
+            asked = probes.next() => if asked.is_none() { return },
             frame = frames.next() => match frame {
                 Some(Ok(frame)) => board.take(&frame),
                 _ => return,
             },
         }
         let entries: Vec<&BoardEntry> =
-            board.entries().into_iter().filter(|entry| place.shows(&entry.window)).collect();
-        let picture = json!({
+            board.entries().into_iter().filter(|entry| config.shows(&entry.window)).collect();
+        let update = json!({
             "parts": {
                 "clock": time::now(offset).strftime("%H:%M").to_string(),
                 "calls": rows(device.l, &entries, time::now_ms()).into_string(),
             },
-            "event": { "calls": spoken(&entries) },
+            "event": { "calls": announcements(&entries) },
         });
         // Send a message every few seconds even without changes, because the script treats silence as a dead
         // connection.
-        let text = if picture == shown { "{}".to_owned() } else { picture.to_string() };
+        let text = if update == last_sent { "{}".to_owned() } else { update.to_string() };
         if down.send(Message::Text(text.into())).await.is_err() {
             return;
         }
-        shown = picture;
+        last_sent = update;
     }
 }
 
@@ -152,7 +152,7 @@ fn rows(l: Language, entries: &[&BoardEntry], now_ms: i64) -> Markup {
     }
     let called = |entry: &BoardEntry| entry.state() == BoardState::Called;
     let fresh = |entry: &BoardEntry| {
-        called(entry) && time::millis(entry.at.as_ref()).is_some_and(|at| now_ms - at < FRESH_MS)
+        called(entry) && time::millis(entry.at.as_ref()).is_some_and(|at| now_ms - at < BLINK_MS)
     };
     let (first, then): (Vec<&BoardEntry>, Vec<&BoardEntry>) =
         entries.iter().rev().partition(|entry| called(entry));
@@ -176,17 +176,17 @@ fn rows(l: Language, entries: &[&BoardEntry], now_ms: i64) -> Markup {
 
 /// Returns the announcements for all called tickets, in call order. The script skips those that it has
 /// already spoken.
-fn spoken(entries: &[&BoardEntry]) -> Vec<Value> {
+fn announcements(entries: &[&BoardEntry]) -> Vec<Value> {
     entries
         .iter()
         .filter(|entry| entry.state() == BoardState::Called && !entry.spoken.is_empty())
-        .map(|entry| json!({ "name": name(entry), "words": entry.spoken }))
+        .map(|entry| json!({ "name": call_key(entry), "words": entry.spoken }))
         .collect()
 }
 
 /// Returns a key that identifies a call. The sequence number cannot be used, because an office server and the
 /// cluster number the same call differently.
-fn name(entry: &BoardEntry) -> String {
+fn call_key(entry: &BoardEntry) -> String {
     let ticket = entry.ticket.clone().unwrap_or_default();
     format!("{}:{}:{}:{}", ticket.day, ticket.number, entry.window, entry.calls)
 }
@@ -220,14 +220,14 @@ mod tests {
         let places = ["А002", "А001", "А003"].map(|number| html.find(number).expect("a row"));
         assert!(places.is_sorted(), "{html}");
         assert_eq!(html.matches("fresh").count(), 1);
-        let words: Vec<Value> = spoken(&entries).iter().map(|call| call["words"].clone()).collect();
+        let words: Vec<Value> = announcements(&entries).iter().map(|call| call["words"].clone()).collect();
         assert_eq!(words, ["талон А001", "талон А002"]);
     }
 
     #[test]
     fn a_call_is_the_same_under_another_sequence() {
         let call = entry(1, "А001", BoardState::Called, 10);
-        assert_eq!(name(&call), name(&BoardEntry { sequence: 40, ..call.clone() }));
-        assert_ne!(name(&call), name(&BoardEntry { calls: call.calls + 1, ..call.clone() }));
+        assert_eq!(call_key(&call), call_key(&BoardEntry { sequence: 40, ..call.clone() }));
+        assert_ne!(call_key(&call), call_key(&BoardEntry { calls: call.calls + 1, ..call.clone() }));
     }
 }

@@ -8,7 +8,7 @@ mod live;
 
 use crate::{
     assets,
-    error::Shown,
+    error::PageResult,
     server::App,
     ui::{
         page,
@@ -37,13 +37,13 @@ pub fn routes() -> Router<Arc<App>> {
 /// A board's configuration: the office and the windows that it displays.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 #[serde(default)]
-struct Place {
+struct BoardConfig {
     office: String,
     /// The window numbers as typed, e.g. "1, 2, 3". If empty, all windows are displayed.
     windows: String,
 }
 
-impl Place {
+impl BoardConfig {
     fn query(&self) -> String {
         serde_urlencoded::to_string(self).unwrap_or_default()
     }
@@ -54,24 +54,24 @@ impl Place {
     }
 }
 
-async fn office(device: &Device, code: &str) -> Shown<v1::Office> {
+async fn office(device: &Device, code: &str) -> PageResult<v1::Office> {
     let request = v1::GetOfficeRequest { code: code.to_owned(), ..Default::default() };
     Ok(device.call(request).await?.office.unwrap_or_default())
 }
 
-async fn show(device: Device, Query(place): Query<Place>) -> Shown {
+async fn show(device: Device, Query(config): Query<BoardConfig>) -> PageResult {
     let l = device.l;
-    if place.office.is_empty() {
-        let kept: Place = serde_urlencoded::from_str(&device.visit.setup).unwrap_or_default();
-        let to = if kept.office.is_empty() {
+    if config.office.is_empty() {
+        let saved: BoardConfig = serde_urlencoded::from_str(&device.visit.setup).unwrap_or_default();
+        let to = if saved.office.is_empty() {
             "/board/setup".to_owned()
         } else {
-            format!("/board?{}", kept.query())
+            format!("/board?{}", saved.query())
         };
         return Ok(Redirect::to(&to).into_response());
     }
-    let office = match office(&device, &place.office).await {
-        Err(trouble) if trouble.is("DIRECTORY_ENTRY_UNKNOWN") => {
+    let office = match office(&device, &config.office).await {
+        Err(error) if error.is("DIRECTORY_ENTRY_UNKNOWN") => {
             return Ok(Redirect::to("/board/setup").into_response());
         }
         office => office?,
@@ -87,17 +87,17 @@ async fn show(device: Device, Query(place): Query<Place>) -> Shown {
         "Нет связи. Номера на табло не обновляются: слушайте сотрудников.",
         "No connection. The numbers are not up to date: listen to the staff.",
     );
-    let live = format!("/board/live?{}", place.query());
+    let live = format!("/board/live?{}", config.query());
     let page = page::visitors(l, l.t("Табло", "Board"), "board", Some(&live), lost, content);
     let mut response = page.into_response();
-    device.visit.keep_setup(&mut response, &place.query());
-    device.visit.keep_device(&mut response, &device.visit.device);
+    device.visit.set_setup_cookie(&mut response, &config.query());
+    device.visit.set_device_cookie(&mut response, &device.visit.device);
     Ok(response)
 }
 
-async fn setup(device: Device) -> Shown<Markup> {
+async fn setup(device: Device) -> PageResult<Markup> {
     let l = device.l;
-    let kept: Place = serde_urlencoded::from_str(&device.visit.setup).unwrap_or_default();
+    let saved: BoardConfig = serde_urlencoded::from_str(&device.visit.setup).unwrap_or_default();
     let request = v1::ListOfficesRequest { page_size: 500, ..Default::default() };
     let offices = device.call(request).await?.offices;
     let offices = offices.iter().map(|office| (office.code.as_str(), office.name.as_str()));
@@ -105,9 +105,9 @@ async fn setup(device: Device) -> Shown<Markup> {
     let content = html! {
         h1 { (title) }
         form action="/board" {
-            (choice("office", l.t("Офис", "Office"), &kept.office, offices))
+            (choice("office", l.t("Офис", "Office"), &saved.office, offices))
             (field(Field {
-                name: "windows", label: l.t("Окна", "Windows"), value: &kept.windows,
+                name: "windows", label: l.t("Окна", "Windows"), value: &saved.windows,
                 hint: l.t("Через запятую, например: 1, 2, 3. Пусто: все окна", "With commas, such as: 1, 2, 3. Empty: all of them"),
                 ..Field::default()
             }))
@@ -123,11 +123,12 @@ mod tests {
 
     #[test]
     fn a_board_has_its_windows() {
-        let place = |windows: &str| Place { office: "tikhaya".to_owned(), windows: windows.to_owned() };
-        assert!(place("").shows("12") && place(" , ").shows("12"));
-        assert!(place("1, 12;3А").shows("12") && place("1, 12;3А").shows("3А"));
-        assert!(!place("1, 12").shows("2"));
-        let again: Place = serde_urlencoded::from_str(&place("1, 2").query()).expect("a query");
+        let config =
+            |windows: &str| BoardConfig { office: "tikhaya".to_owned(), windows: windows.to_owned() };
+        assert!(config("").shows("12") && config(" , ").shows("12"));
+        assert!(config("1, 12;3А").shows("12") && config("1, 12;3А").shows("3А"));
+        assert!(!config("1, 12").shows("2"));
+        let again: BoardConfig = serde_urlencoded::from_str(&config("1, 2").query()).expect("a query");
         assert!(again.shows("2") && !again.shows("3"));
     }
 }

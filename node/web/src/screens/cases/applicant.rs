@@ -11,11 +11,11 @@ use crate::{
 use okno_client::v1::{self, applicant::Kind};
 
 /// A label in Russian and English.
-pub type Words = (&'static str, &'static str);
+pub type Label = (&'static str, &'static str);
 
 /// A titled group of related applicant fields, such as the name or the identity document.
 pub struct Group<'a> {
-    pub title: Words,
+    pub title: Label,
     pub fields: Vec<Field<'a>>,
 }
 
@@ -34,7 +34,7 @@ impl Group<'_> {
         let mut known = self.fields.iter().filter(|field| !field.value.is_empty()).peekable();
         known.next_if(|field| field.name.ends_with(".kind") && self.fields[2].value.is_empty());
         known.fold(String::new(), |line, field| {
-            let value = shown(l, &field.name, field.value);
+            let value = display_value(l, &field.name, field.value);
             let own = field.name.rsplit('.').next().unwrap_or_default();
             match own {
                 _ if line.is_empty() => value,
@@ -50,28 +50,28 @@ impl Group<'_> {
 pub struct Field<'a> {
     /// The form field name, such as `applicants[0].identity.series`.
     pub name: String,
-    pub label: Words,
+    pub label: Label,
     /// A reference to the field's value inside the applicant.
     pub value: &'a mut String,
 }
 
-type Place<'a> = (&'static str, Words, &'a mut String);
+type FieldSpec<'a> = (&'static str, Label, &'a mut String);
 
-fn group<'a, const N: usize>(title: Words, path: &str, places: [Place<'a>; N]) -> Group<'a> {
+fn group<'a, const N: usize>(title: Label, path: &str, specs: [FieldSpec<'a>; N]) -> Group<'a> {
     let fields =
-        places.into_iter().map(|(own, label, value)| Field { name: format!("{path}.{own}"), label, value });
+        specs.into_iter().map(|(own, label, value)| Field { name: format!("{path}.{own}"), label, value });
     Group { title, fields: fields.collect() }
 }
 
-const SNILS: Words = ("СНИЛС", "СНИЛС");
-const INN: Words = ("ИНН", "ИНН");
-const BORN: Words = ("Дата рождения", "Date of birth");
-const BORN_AT: Words = ("Место рождения", "Place of birth");
-const DETAILS: Words = ("Сведения", "Details");
+const SNILS: Label = ("СНИЛС", "СНИЛС");
+const INN: Label = ("ИНН", "ИНН");
+const BORN: Label = ("Дата рождения", "Date of birth");
+const BORN_AT: Label = ("Место рождения", "Place of birth");
+const DETAILS: Label = ("Сведения", "Details");
 
 /// Returns all fields of an applicant, creating missing sub-messages so that they can be edited. `who` is the
 /// title of the applicant's main group.
-pub fn groups<'a>(applicant: &'a mut v1::Applicant, path: &str, who: Words) -> Vec<Group<'a>> {
+pub fn groups<'a>(applicant: &'a mut v1::Applicant, path: &str, who: Label) -> Vec<Group<'a>> {
     match &mut applicant.kind {
         None => Vec::new(),
         Some(Kind::Person(one)) => vec![
@@ -162,7 +162,7 @@ pub fn groups<'a>(applicant: &'a mut v1::Applicant, path: &str, who: Words) -> V
     }
 }
 
-fn name<'a>(title: Words, path: &str, name: &'a mut Option<v1::PersonName>) -> Group<'a> {
+fn name<'a>(title: Label, path: &str, name: &'a mut Option<v1::PersonName>) -> Group<'a> {
     let name = name.get_or_insert_default();
     group(
         title,
@@ -218,13 +218,13 @@ fn contact<'a>(path: &str, contact: &'a mut Option<v1::Contact>) -> Group<'a> {
 }
 
 /// Removes identity documents that [`groups`] created for a form and that were left empty.
-pub fn tidy(applicant: &mut v1::Applicant) {
+pub fn remove_empty(applicant: &mut v1::Applicant) {
     let identity = match &mut applicant.kind {
         Some(Kind::Person(one)) => &mut one.identity,
         Some(Kind::ForeignPerson(one)) => &mut one.identity,
         Some(Kind::ForeignEntityRepresentative(one)) => &mut one.identity,
         Some(Kind::AuthorisedRepresentative(one)) => {
-            one.principal.iter_mut().for_each(|principal| tidy(principal));
+            one.principal.iter_mut().for_each(|principal| remove_empty(principal));
             &mut one.identity
         }
         Some(Kind::SoleTrader(_) | Kind::LegalEntity(_)) | None => return,
@@ -235,7 +235,7 @@ pub fn tidy(applicant: &mut v1::Applicant) {
     });
 }
 
-pub const DOCUMENTS: [(&str, Words); 6] = [
+pub const DOCUMENTS: [(&str, Label); 6] = [
     ("passport", ("Паспорт гражданина РФ", "Passport of a citizen")),
     ("foreign_passport", ("Паспорт иностранного гражданина", "Foreign passport")),
     ("residence_permit", ("Вид на жительство", "Residence permit")),
@@ -245,12 +245,12 @@ pub const DOCUMENTS: [(&str, Words); 6] = [
 ];
 
 /// Formats a field's value for display, according to the field's name.
-pub fn shown(l: Language, name: &str, value: &str) -> String {
+pub fn display_value(l: Language, name: &str, value: &str) -> String {
     match name.rsplit('.').next().unwrap_or_default() {
         "kind" => DOCUMENTS
             .iter()
             .find(|(code, _)| *code == value)
-            .map_or(value, |(_, words)| l.t(words.0, words.1))
+            .map_or(value, |(_, label)| l.t(label.0, label.1))
             .to_owned(),
         "citizenship" | "country" => countries::name(value).to_owned(),
         "snils" => parse::snils(value).unwrap_or_else(|| value.to_owned()),
@@ -262,7 +262,7 @@ pub fn shown(l: Language, name: &str, value: &str) -> String {
 
 /// A person who may collect the result without a further power of attorney.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct Comer {
+pub struct Recipient {
     pub name: String,
     /// The person's identity document, such as `паспорт 0000 000001`, or empty if none was recorded.
     pub document: String,
@@ -271,11 +271,11 @@ pub struct Comer {
 
 /// Returns the people who may collect the result for an applicant. The person who applied comes first,
 /// followed by the principal of a representative.
-pub fn comers(l: Language, applicant: &v1::Applicant) -> Vec<Comer> {
-    let comer = |name: &Option<v1::PersonName>,
-                 identity: Option<&v1::IdentityDocument>,
-                 contact: &Option<v1::Contact>| {
-        Comer {
+pub fn recipients(l: Language, applicant: &v1::Applicant) -> Vec<Recipient> {
+    let recipient = |name: &Option<v1::PersonName>,
+                     identity: Option<&v1::IdentityDocument>,
+                     contact: &Option<v1::Contact>| {
+        Recipient {
             name: name.as_ref().map(full_name).unwrap_or_default(),
             document: identity.map(|identity| document(l, identity)).unwrap_or_default(),
             phone: contact.as_ref().map(|contact| contact.phone.clone()).unwrap_or_default(),
@@ -283,16 +283,16 @@ pub fn comers(l: Language, applicant: &v1::Applicant) -> Vec<Comer> {
     };
     match &applicant.kind {
         None => Vec::new(),
-        Some(Kind::Person(one)) => vec![comer(&one.name, one.identity.as_ref(), &one.contact)],
-        Some(Kind::ForeignPerson(one)) => vec![comer(&one.name, one.identity.as_ref(), &one.contact)],
-        Some(Kind::SoleTrader(one)) => vec![comer(&one.name, None, &one.contact)],
-        Some(Kind::LegalEntity(one)) => vec![comer(&one.head, None, &one.contact)],
+        Some(Kind::Person(one)) => vec![recipient(&one.name, one.identity.as_ref(), &one.contact)],
+        Some(Kind::ForeignPerson(one)) => vec![recipient(&one.name, one.identity.as_ref(), &one.contact)],
+        Some(Kind::SoleTrader(one)) => vec![recipient(&one.name, None, &one.contact)],
+        Some(Kind::LegalEntity(one)) => vec![recipient(&one.head, None, &one.contact)],
         Some(Kind::ForeignEntityRepresentative(one)) => {
-            vec![comer(&one.name, one.identity.as_ref(), &one.contact)]
+            vec![recipient(&one.name, one.identity.as_ref(), &one.contact)]
         }
         Some(Kind::AuthorisedRepresentative(one)) => {
-            let principal = one.principal.iter().flat_map(|principal| comers(l, principal));
-            [comer(&one.name, one.identity.as_ref(), &one.contact)].into_iter().chain(principal).collect()
+            let principal = one.principal.iter().flat_map(|principal| recipients(l, principal));
+            [recipient(&one.name, one.identity.as_ref(), &one.contact)].into_iter().chain(principal).collect()
         }
     }
 }
@@ -304,7 +304,7 @@ fn full_name(name: &v1::PersonName) -> String {
 
 /// Formats an identity document for use within a sentence, e.g. `паспорт гражданина РФ 0000 000001`.
 fn document(l: Language, identity: &v1::IdentityDocument) -> String {
-    let kind = shown(l, "kind", &identity.kind);
+    let kind = display_value(l, "kind", &identity.kind);
     let mut letters = kind.chars();
     // Convert the first letter to lowercase, because the text appears mid-sentence.
     let kind: String = letters.next().into_iter().flat_map(char::to_lowercase).chain(letters).collect();
@@ -332,7 +332,7 @@ pub fn title(l: Language, applicant: &v1::Applicant) -> String {
         Some(Kind::AuthorisedRepresentative(one)) => {
             one.principal.as_ref().map(|principal| title(l, principal)).unwrap_or_default()
         }
-        _ => comers(l, applicant).into_iter().next().unwrap_or_default().name,
+        _ => recipients(l, applicant).into_iter().next().unwrap_or_default().name,
     }
 }
 
@@ -353,7 +353,7 @@ mod tests {
                 }
             }
         }
-        tidy(&mut applicant);
+        remove_empty(&mut applicant);
         let Some(Kind::Person(person)) = &applicant.kind else { panic!("another kind") };
         assert_eq!(person.identity, None);
         assert_eq!(title(Language::Russian, &applicant), "Примерова");

@@ -1,6 +1,6 @@
 //! Looks up display names in the service catalogue, so that pages never show raw codes.
 
-use crate::{error::Shown, ui::Language, visit::Signed};
+use crate::{error::PageResult, ui::Language, visit::SignedIn};
 use okno_client::v1;
 
 /// All services of the catalogue, loaded for one request. A region has a few hundred.
@@ -10,7 +10,7 @@ pub struct Catalogue {
 }
 
 impl Catalogue {
-    pub async fn load(signed: &Signed) -> Shown<Self> {
+    pub async fn load(signed: &SignedIn) -> PageResult<Self> {
         let mut services = Vec::new();
         let mut page_token = String::new();
         loop {

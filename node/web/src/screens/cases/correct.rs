@@ -2,13 +2,13 @@
 //! history.
 
 use super::{
-    WORKERS,
+    CASE_ROLES,
     applicant::{self, DOCUMENTS, Field as Own, Group},
     case,
-    steps::suggested,
+    steps::suggest_field,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::reception::{countries, people},
     server::App,
@@ -16,7 +16,7 @@ use crate::{
         Language, labels, page,
         parts::{Field, choice, field, request},
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -39,8 +39,8 @@ fn groups(l: Language, applicants: &mut [v1::Applicant]) -> Vec<Group<'_>> {
     numbered.flat_map(|(n, one)| applicant::groups(one, &format!("applicants[{n}]"), who)).collect()
 }
 
-async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let mut case = case(&signed, &id).await?;
     let title = l.t("Исправить сведения о заявителе", "Correct the applicant's details");
@@ -71,12 +71,12 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
 fn input(l: Language, one: &Own<'_>, focus: bool) -> Markup {
     let label = l.t(one.label.0, one.label.1);
     if one.name.ends_with(".kind") {
-        let kinds = DOCUMENTS.iter().map(|(code, words)| (*code, l.t(words.0, words.1)));
+        let kinds = DOCUMENTS.iter().map(|(code, text)| (*code, l.t(text.0, text.1)));
         return choice(&one.name, label, one.value, kinds);
     }
-    let value = applicant::shown(l, &one.name, one.value);
+    let value = applicant::display_value(l, &one.name, one.value);
     if is_country(&one.name) {
-        return suggested(&one.name, label, &value, false, countries::names());
+        return suggest_field(&one.name, label, &value, false, countries::names());
     }
     let kind = if one.name.ends_with(".phone") { "tel" } else { "" };
     field(Field { name: &one.name, label, value: &value, kind, focus, ..Field::default() })
@@ -87,8 +87,12 @@ fn is_country(name: &str) -> bool {
     name.ends_with(".citizenship") || name.ends_with(".country")
 }
 
-async fn save(signed: Signed, Path(id): Path<String>, Form(form): Form<BTreeMap<String, String>>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn save(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(form): Form<BTreeMap<String, String>>,
+) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let typed = |name: &str| form.get(name).cloned();
     let mut applicants = case(&signed, &id).await?.applicants;
@@ -98,26 +102,26 @@ async fn save(signed: Signed, Path(id): Path<String>, Form(form): Form<BTreeMap<
                 if is_country(&field.name) { countries::code(&typed).unwrap_or(typed) } else { typed };
         }
     }
-    applicants.iter_mut().for_each(applicant::tidy);
+    applicants.iter_mut().for_each(applicant::remove_empty);
     let request = v1::CorrectApplicantsRequest {
         meta: forms::meta(&typed("request").unwrap_or_default(), 0),
         case_id: id.clone(),
         applicants,
         reason: typed("reason").unwrap_or_default(),
     };
-    signed.call(request).await.map_err(|trouble| beside_fields(l, trouble))?;
+    signed.call(request).await.map_err(|error| attach_field_errors(l, error))?;
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }
 
 /// Attaches the cluster's validation errors to their form fields. The cluster identifies each field by its
 /// path in the applicant.
-fn beside_fields(l: Language, mut trouble: Trouble) -> Trouble {
-    if trouble.is("METHOD_UNKNOWN") || trouble.is("FEATURE_LEVEL_LOW") {
-        let words = l.t(
+fn attach_field_errors(l: Language, mut error: PageError) -> PageError {
+    if error.is("METHOD_UNKNOWN") || error.is("FEATURE_LEVEL_LOW") {
+        let text = l.t(
             "Исправлять сведения можно будет, когда закончится обновление системы",
             "Details can be corrected when the system has been upgraded",
         );
-        return Trouble::new(l, words);
+        return PageError::new(l, text);
     }
     const KINDS: [&str; 6] = [
         ".person.",
@@ -127,14 +131,14 @@ fn beside_fields(l: Language, mut trouble: Trouble) -> Trouble {
         ".foreign_entity_representative.",
         ".authorised_representative.",
     ];
-    for place in std::mem::take(&mut trouble.details).into_keys() {
+    for position in std::mem::take(&mut error.details).into_keys() {
         // Date errors arise while the API message is parsed, so their paths still contain the applicant's
         // kind. Strip it.
-        let place = KINDS.iter().fold(place, |place, kind| place.replace(kind, "."));
-        let words = people::expected(l, &people::field_of(&place, false));
-        trouble.fields.insert(place, words.to_owned());
+        let position = KINDS.iter().fold(position, |position, kind| position.replace(kind, "."));
+        let text = people::expected(l, &people::field_of(&position, false));
+        error.fields.insert(position, text.to_owned());
     }
-    trouble
+    error
 }
 
 #[cfg(test)]
@@ -143,10 +147,10 @@ mod tests {
 
     #[test]
     fn what_is_wrong_stands_beside_its_field() {
-        let mut trouble = Trouble::new(Language::Russian, "Сведения о заявителе заполнены неверно");
-        trouble.details.insert("applicants[0].person.birth_date".into(), "a date".into());
-        trouble.details.insert("applicants[0].snils".into(), "СНИЛС of 11 digits".into());
-        let fields = beside_fields(Language::Russian, trouble).fields;
+        let mut error = PageError::new(Language::Russian, "Сведения о заявителе заполнены неверно");
+        error.details.insert("applicants[0].person.birth_date".into(), "a date".into());
+        error.details.insert("applicants[0].snils".into(), "СНИЛС of 11 digits".into());
+        let fields = attach_field_errors(Language::Russian, error).fields;
         assert!(fields["applicants[0].birth_date"].contains("дату"));
         assert!(fields["applicants[0].snils"].contains("СНИЛС"));
     }

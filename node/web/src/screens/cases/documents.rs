@@ -1,18 +1,18 @@
 //! The documents section of a case: the documents received, those still missing, and adding one that is
 //! submitted later.
 
-use super::{WORKERS, catalogue::Catalogue};
+use super::{CASE_ROLES, catalogue::Catalogue};
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
-    screens::{reception::documents::form_words, scans},
+    screens::{reception::documents::form_label, scans},
     server::App,
     ui::{
         Language,
-        parts::{Field, act, choice, field, nothing, request},
+        parts::{Field, action_form, choice, empty_message, field, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -51,7 +51,7 @@ pub fn missing<'a>(case: &v1::Case, catalogue: &'a Catalogue) -> Vec<&'a str> {
 }
 
 /// Returns true if a case in this state still accepts documents.
-pub fn taken(state: CaseState) -> bool {
+pub fn accepts_documents(state: CaseState) -> bool {
     !matches!(state, CaseState::Issued | CaseState::Withdrawn | CaseState::Unclaimed | CaseState::Archived)
 }
 
@@ -80,7 +80,7 @@ pub fn section(
     html! {
         section #documents.panel {
             h2 { (l.t("Документы", "Documents")) }
-            @if case.documents.is_empty() { (nothing(l.t("Документов нет", "No documents"))) } @else {
+            @if case.documents.is_empty() { (empty_message(l.t("Документов нет", "No documents"))) } @else {
                 table {
                     thead { tr {
                         th { "№" } th { (l.t("Документ", "Document")) } th { (l.t("Форма", "Form")) }
@@ -92,24 +92,24 @@ pub fn section(
                             th scope="row" { (document.number) }
                             @let name = name(l, case, catalogue, document);
                             td { (name) @for text in [&document.reference, &document.note] { @if !text.is_empty() { br; small { (text) } } } }
-                            td { (form_words(l, document.form())) }
+                            td { (form_label(l, document.form())) }
                             td.number { (document.sheets) }
                             td { (time::moment(document.added_at.as_ref(), offset)) }
                             (scans::case::cell(l, case, scanned, document.number, name))
                             @if draft { td.actions {
-                                (act(&format!("/cases/{}/documents/remove", case.case_id), l.t("Убрать", "Remove"), "", "small", html! { input type="hidden" name="number" value=(document.number); }))
+                                (action_form(&format!("/cases/{}/documents/remove", case.case_id), l.t("Убрать", "Remove"), "", "small", html! { input type="hidden" name="number" value=(document.number); }))
                             } }
                         }
                     } }
                 }
             }
-            @if taken(case.state()) { (adding(l, case, catalogue)) }
+            @if accepts_documents(case.state()) { (add_form(l, case, catalogue)) }
             (scans::case::result_form(l, case))
         }
     }
 }
 
-fn adding(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
+fn add_form(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
     let missing = missing(case, catalogue);
     let kinds = catalogue.find(&case.service).map_or(&[][..], |service| &service.documents);
     let kinds = kinds.iter().map(|kind| (kind.code.as_str(), catalogue.text(kind.name.as_ref())));
@@ -134,7 +134,7 @@ fn adding(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Added {
+struct AddForm {
     request: String,
     kind: String,
     form: i32,
@@ -142,12 +142,12 @@ struct Added {
     reference: String,
 }
 
-async fn add(signed: Signed, Path(id): Path<String>, Form(added): Form<Added>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn add(signed: SignedIn, Path(id): Path<String>, Form(added): Form<AddForm>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let Ok(sheets) = added.sheets.trim().parse() else {
-        let words = l.t("Сколько листов? Число, например 2", "How many sheets? A number such as 2");
-        return Err(crate::error::Trouble::new(l, "").at("sheets", words));
+        let message = l.t("Сколько листов? Число, например 2", "How many sheets? A number such as 2");
+        return Err(crate::error::PageError::new(l, "").with_field("sheets", message));
     };
     let request = v1::AddDocumentRequest {
         meta: forms::meta(&added.request, 0),
@@ -163,13 +163,13 @@ async fn add(signed: Signed, Path(id): Path<String>, Form(added): Form<Added>) -
 }
 
 #[derive(Debug, Deserialize)]
-struct Removed {
+struct RemoveForm {
     request: String,
     number: u32,
 }
 
-async fn remove(signed: Signed, Path(id): Path<String>, Form(removed): Form<Removed>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn remove(signed: SignedIn, Path(id): Path<String>, Form(removed): Form<RemoveForm>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let request = v1::RemoveDocumentRequest {
         meta: forms::meta(&removed.request, 0),
         case_id: id.clone(),

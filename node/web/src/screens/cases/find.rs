@@ -5,9 +5,9 @@
 //! and the cluster validates the check digits.
 
 use crate::{
-    error::{Shown, Trouble},
-    ui::{Language, parts::nothing},
-    visit::Signed,
+    error::{PageError, PageResult},
+    ui::{Language, parts::empty_message},
+    visit::SignedIn,
 };
 use futures::future::join_all;
 use maud::{Markup, html};
@@ -15,11 +15,11 @@ use okno_client::v1::{self, case_filter::By};
 use std::collections::BTreeSet;
 
 /// The maximum number of cases displayed per kind of search. The user narrows a larger result by typing more.
-const SHOWN: u32 = 20;
+const RESULTS_MAX: u32 = 20;
 
 /// A possible interpretation of the search text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Way {
+enum SearchKind {
     Number,
     /// СНИЛС, ИНН or an identity document.
     Applicant,
@@ -27,22 +27,22 @@ enum Way {
     Name,
 }
 
-fn ways(text: &str) -> Vec<Way> {
+fn search_kinds(text: &str) -> Vec<SearchKind> {
     let digits = text.chars().filter(char::is_ascii_digit).count();
     let letters = text.chars().filter(|letter| letter.is_alphabetic()).count();
     match (letters, digits) {
-        (0, 10..=15) if text.contains(['+', '(']) => vec![Way::Phone],
-        (0, 11..=15) => vec![Way::Number, Way::Applicant, Way::Phone],
-        (0, 10) => vec![Way::Applicant, Way::Phone],
+        (0, 10..=15) if text.contains(['+', '(']) => vec![SearchKind::Phone],
+        (0, 11..=15) => vec![SearchKind::Number, SearchKind::Applicant, SearchKind::Phone],
+        (0, 10) => vec![SearchKind::Applicant, SearchKind::Phone],
         // Birth certificates and foreign passports have letters in their series.
-        (_, 6..) => vec![Way::Applicant],
-        (2.., _) => vec![Way::Name],
+        (_, 6..) => vec![SearchKind::Applicant],
+        (2.., _) => vec![SearchKind::Name],
         _ => Vec::new(),
     }
 }
 
 /// Strips a label that was pasted together with a number, e.g. `Паспорт: 0000 000001` → `0000 000001`.
-fn bare(text: &str) -> String {
+fn strip_label(text: &str) -> String {
     let russian = |letter: char| matches!(letter, 'А'..='я' | 'Ё' | 'ё' | '.' | ':' | ',');
     let names = |word: &str| word.chars().count() > 2 && word.chars().all(russian);
     if text.chars().filter(char::is_ascii_digit).count() < 6 {
@@ -51,92 +51,101 @@ fn bare(text: &str) -> String {
     text.split_whitespace().filter(|word| !names(word)).collect::<Vec<_>>().join(" ")
 }
 
-fn filter(way: Way, office: &str, text: String) -> By {
+fn filter(kind: SearchKind, office: &str, text: String) -> By {
     let office = office.to_owned();
-    match way {
-        Way::Number => By::Number(text),
-        Way::Applicant => By::Applicant(text),
-        Way::Phone => By::Phone(v1::case_filter::TextFilter { office, text }),
-        Way::Name => By::Name(v1::case_filter::TextFilter { office, text }),
+    match kind {
+        SearchKind::Number => By::Number(text),
+        SearchKind::Applicant => By::Applicant(text),
+        SearchKind::Phone => By::Phone(v1::case_filter::TextFilter { office, text }),
+        SearchKind::Name => By::Name(v1::case_filter::TextFilter { office, text }),
     }
 }
 
 #[derive(Default)]
-pub struct Found {
+pub struct SearchResults {
     pub cases: Vec<v1::CaseSummary>,
     /// True if the text is the full number of exactly one case.
     pub exact: bool,
     /// True if more cases match than are displayed.
     more: bool,
     /// The searches that failed, with their errors.
-    troubles: Vec<(Way, Trouble)>,
+    errors: Vec<(SearchKind, PageError)>,
     /// True if the text is too short to search for.
-    short: bool,
+    too_short: bool,
     /// True if the office is offline, so that only its replica was searched.
-    alone: bool,
+    offline: bool,
 }
 
-pub async fn find(signed: &Signed, text: &str) -> Shown<Found> {
+pub async fn find(signed: &SignedIn, text: &str) -> PageResult<SearchResults> {
     let office = &signed.office()?.code;
-    let text = bare(text);
-    let ways = ways(&text);
-    let mut found = Found { short: ways.is_empty(), alone: signed.visit.is_alone(), ..Found::default() };
-    let answers = join_all(ways.iter().map(|way| {
-        let filter = v1::CaseFilter { by: Some(filter(*way, office, text.clone())) };
-        signed.call(v1::ListCasesRequest { filter: Some(filter), page_size: SHOWN, ..Default::default() })
+    let text = strip_label(text);
+    let ways = search_kinds(&text);
+    let mut found = SearchResults {
+        too_short: ways.is_empty(),
+        offline: signed.visit.is_offline(),
+        ..SearchResults::default()
+    };
+    let answers = join_all(ways.iter().map(|kind| {
+        let filter = v1::CaseFilter { by: Some(filter(*kind, office, text.clone())) };
+        signed.call(v1::ListCasesRequest {
+            filter: Some(filter),
+            page_size: RESULTS_MAX,
+            ..Default::default()
+        })
     }));
     let mut known = BTreeSet::new();
-    for (way, answer) in ways.iter().zip(answers.await) {
+    for (kind, answer) in ways.iter().zip(answers.await) {
         match answer {
             Ok(page) => {
                 found.more |= !page.next_page_token.is_empty();
-                found.exact |= *way == Way::Number && !page.cases.is_empty();
+                found.exact |= *kind == SearchKind::Number && !page.cases.is_empty();
                 found.cases.extend(page.cases.into_iter().filter(|case| known.insert(case.case_id.clone())));
             }
-            Err(trouble) if trouble.is("SESSION_OVER") => return Err(trouble),
-            Err(trouble) if trouble.waits_for_line() => found.alone = true,
-            Err(trouble) => found.troubles.push((*way, trouble)),
+            Err(error) if error.is("SESSION_OVER") => return Err(error),
+            Err(error) if error.needs_link() => found.offline = true,
+            Err(error) => found.errors.push((*kind, error)),
         }
     }
     found.exact &= found.cases.len() == 1;
     Ok(found)
 }
 
-impl Found {
+impl SearchResults {
     /// Renders the notes that accompany the results, such as "nothing found", an offline notice or search
     /// errors.
     pub fn remarks(&self, l: Language) -> Markup {
-        let wrong_digit =
-            |(way, trouble): &&(Way, Trouble)| *way == Way::Number && trouble.is("FIELD_INVALID");
+        let wrong_digit = |(kind, error): &&(SearchKind, PageError)| {
+            *kind == SearchKind::Number && error.is("FIELD_INVALID")
+        };
         html! {
-            @if self.short {
-                (nothing(l.t("Введите две буквы фамилии или номер целиком", "Type two letters of the last name, or a whole number")))
-            } @else if self.alone {
-                @if self.cases.is_empty() { (nothing(l.t("Среди открытых дел офиса ничего не найдено", "Nothing was found among the office's open cases"))) }
+            @if self.too_short {
+                (empty_message(l.t("Введите две буквы фамилии или номер целиком", "Type two letters of the last name, or a whole number")))
+            } @else if self.offline {
+                @if self.cases.is_empty() { (empty_message(l.t("Среди открытых дел офиса ничего не найдено", "Nothing was found among the office's open cases"))) }
                 p.waits #only-open { (l.t(
                     "Пока нет связи, здесь есть только открытые дела этого офиса. Закрытые дела и дела других офисов найдутся, когда она появится.",
                     "While the line is down, only this office's open cases are here. Closed cases and those of other offices are found when it is back.",
                 )) }
             } @else if self.cases.is_empty() {
-                (nothing(l.t("Ничего не найдено", "Nothing was found")))
-                @if self.troubles.iter().any(|one| wrong_digit(&one)) {
+                (empty_message(l.t("Ничего не найдено", "Nothing was found")))
+                @if self.errors.iter().any(|one| wrong_digit(&one)) {
                     p { (l.t("Если это номер дела, одна из цифр неверна: сверьте с распиской.", "If this is the number of a case, a digit is wrong.")) }
                 }
             }
             @if self.more { p { (l.t("Показаны не все: введите больше.", "There are more: type on.")) } }
-            @for (_, trouble) in self.troubles.iter().filter(|one| !wrong_digit(one)) { (not_yet(l, trouble)) }
+            @for (_, trouble) in self.errors.iter().filter(|one| !wrong_digit(one)) { (list_unavailable(l, trouble)) }
         }
     }
 }
 
 /// Renders the message for a list that the cluster failed to return. During an upgrade, some nodes may not
 /// support the query yet.
-pub fn not_yet(l: Language, trouble: &Trouble) -> Markup {
-    let upgrading = trouble.is("FIELD_INVALID") || trouble.is("FEATURE_LEVEL_LOW");
-    nothing(if upgrading {
+pub fn list_unavailable(l: Language, error: &PageError) -> Markup {
+    let upgrading = error.is("FIELD_INVALID") || error.is("FEATURE_LEVEL_LOW");
+    empty_message(if upgrading {
         l.t("Поиск по имени и телефону и список «Мои дела» появятся, когда закончится обновление системы", "Search by name and telephone, and the list of your cases, come when the system has been upgraded")
     } else {
-        &trouble.text
+        &error.text
     })
 }
 
@@ -163,20 +172,20 @@ mod tests {
     #[test]
     fn what_was_typed_is_told_by_its_form() {
         for (text, expected) in [
-            ("10000010005", vec![Way::Number, Way::Applicant, Way::Phone]),
-            ("№ 100 0001 0005", vec![Way::Number, Way::Applicant, Way::Phone]),
-            ("112-233-445 95", vec![Way::Number, Way::Applicant, Way::Phone]),
-            ("0000 000001", vec![Way::Applicant, Way::Phone]),
-            ("+7 900 000-00-00", vec![Way::Phone]),
-            ("8(900)0000000", vec![Way::Phone]),
-            ("500100732259", vec![Way::Number, Way::Applicant, Way::Phone]),
-            ("IV-АИ 000001", vec![Way::Applicant]),
-            ("обр ан", vec![Way::Name]),
+            ("10000010005", vec![SearchKind::Number, SearchKind::Applicant, SearchKind::Phone]),
+            ("№ 100 0001 0005", vec![SearchKind::Number, SearchKind::Applicant, SearchKind::Phone]),
+            ("112-233-445 95", vec![SearchKind::Number, SearchKind::Applicant, SearchKind::Phone]),
+            ("0000 000001", vec![SearchKind::Applicant, SearchKind::Phone]),
+            ("+7 900 000-00-00", vec![SearchKind::Phone]),
+            ("8(900)0000000", vec![SearchKind::Phone]),
+            ("500100732259", vec![SearchKind::Number, SearchKind::Applicant, SearchKind::Phone]),
+            ("IV-АИ 000001", vec![SearchKind::Applicant]),
+            ("обр ан", vec![SearchKind::Name]),
             ("о", vec![]),
             ("1000", vec![]),
             ("", vec![]),
         ] {
-            assert_eq!(ways(text), expected, "{text}");
+            assert_eq!(search_kinds(text), expected, "{text}");
         }
     }
 
@@ -188,7 +197,7 @@ mod tests {
             ("VIII-АИ 000001", "VIII-АИ 000001"),
             (" Образцова Анна", "Образцова Анна"),
         ] {
-            assert_eq!(bare(typed), bare_text);
+            assert_eq!(strip_label(typed), bare_text);
         }
     }
 }

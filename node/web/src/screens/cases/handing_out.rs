@@ -2,26 +2,26 @@
 //! first.
 
 use super::{
-    WORKERS,
-    applicant::{Comer, comers, title},
+    CASE_ROLES,
+    applicant::{Recipient, recipients, title},
     case,
     catalogue::Catalogue,
-    find::{Found, find, search_box},
-    list::{Ask, due, listed, pages},
-    steps::explained,
+    find::{SearchResults, find, search_box},
+    list::{ListQuery, due, list_page, pages},
+    steps::explain_conflict,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::reception::parse::grouped_phone,
-    screens::{address, prints},
+    screens::{prints, url_with},
     server::App,
     ui::{
         Language, labels, page,
-        parts::{Field, field, nothing, request},
+        parts::{Field, empty_message, field, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -47,7 +47,7 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 /// The page size of the list. It is small because each row's case is fetched in full for its phone number.
-const PAGE: u32 = 20;
+const PAGE_SIZE: u32 = 20;
 
 /// Returns true if a case in this state has a result to hand out. Unclaimed cases count, because some
 /// applicants come after the storage period.
@@ -55,11 +55,11 @@ pub const fn is_ready(state: CaseState) -> bool {
     matches!(state, CaseState::ReadyForIssue | CaseState::Unclaimed)
 }
 
-async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn show(signed: SignedIn, Query(ask): Query<ListQuery>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let typed = ask.find.trim();
-    let shown = if typed.is_empty() {
+    let body = if typed.is_empty() {
         ready(&signed, &ask.page).await?
     } else {
         let found = find(&signed, typed).await?;
@@ -76,36 +76,36 @@ async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown {
         results(&signed, &found).await?
     };
     let title = l.t("Выдача результатов", "Handing out");
-    let content = html! { h1 { (title) } (search_box(l, "/handing-out", typed)) #found { (shown) } };
+    let content = html! { h1 { (title) } (search_box(l, "/handing-out", typed)) #found { (body) } };
     Ok(page::full(&signed, title, content).into_response())
 }
 
 /// Renders the search results while the user types, or all ready cases if the box is empty.
-async fn found(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn found(signed: SignedIn, Query(ask): Query<ListQuery>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     match ask.find.trim() {
         "" => ready(&signed, "").await,
         typed => results(&signed, &find(&signed, typed).await?).await,
     }
 }
 
-async fn results(signed: &Signed, found: &Found) -> Shown<Markup> {
+async fn results(signed: &SignedIn, found: &SearchResults) -> PageResult<Markup> {
     Ok(html! { (table(signed, &found.cases).await?) (found.remarks(signed.l)) })
 }
 
-async fn ready(signed: &Signed, token: &str) -> Shown<Markup> {
+async fn ready(signed: &SignedIn, token: &str) -> PageResult<Markup> {
     let l = signed.l;
     let office = signed.office()?.code.clone();
     let by = By::Office(OfficeFilter { office, state: CaseState::ReadyForIssue.into() });
-    let ready = listed(signed, by, token, PAGE).await?;
+    let ready = list_page(signed, by, token, PAGE_SIZE).await?;
     Ok(html! {
-        @if ready.cases.is_empty() { (nothing(l.t("К выдаче ничего нет", "Nothing lies ready"))) }
+        @if ready.cases.is_empty() { (empty_message(l.t("К выдаче ничего нет", "Nothing lies ready"))) }
         (table(signed, &ready.cases).await?)
         (pages(l, "/handing-out?page=", token, &ready.next_page_token))
     })
 }
 
-async fn table(signed: &Signed, cases: &[CaseSummary]) -> Shown<Markup> {
+async fn table(signed: &SignedIn, cases: &[CaseSummary]) -> PageResult<Markup> {
     let l = signed.l;
     if cases.is_empty() {
         return Ok(html! {});
@@ -122,7 +122,7 @@ async fn table(signed: &Signed, cases: &[CaseSummary]) -> Shown<Markup> {
             } }
             tbody { @for case in &cases {
                 @let first = case.applicants.first();
-                @let telephone = first.into_iter().flat_map(|one| comers(l, one)).map(|comer| comer.phone).find(|phone| !phone.is_empty());
+                @let telephone = first.into_iter().flat_map(|one| recipients(l, one)).map(|comer| comer.phone).find(|phone| !phone.is_empty());
                 tr {
                     th scope="row" { (first.map(|one| title(l, one)).unwrap_or_default()) }
                     td.phone { @if let Some(number) = telephone { a href=(format!("tel:{number}")) { (grouped_phone(&number)) } } }
@@ -149,8 +149,8 @@ fn ready_since(case: &v1::Case) -> Option<&prost_types::Timestamp> {
 }
 
 /// Returns everyone who may collect the result without a new power of attorney.
-fn all_comers(l: Language, case: &v1::Case) -> Vec<Comer> {
-    let all = case.applicants.iter().flat_map(|one| comers(l, one));
+fn all_recipients(l: Language, case: &v1::Case) -> Vec<Recipient> {
+    let all = case.applicants.iter().flat_map(|one| recipients(l, one));
     all.filter(|comer| !comer.name.is_empty()).collect()
 }
 
@@ -161,17 +161,17 @@ pub fn outcome(l: Language, case: &v1::Case) -> &'static str {
     }
 }
 
-async fn ask(signed: Signed, Path(id): Path<String>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn ask(signed: SignedIn, Path(id): Path<String>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (case, catalogue) = tokio::try_join!(case(&signed, &id), Catalogue::load(&signed))?;
     if !is_ready(case.state()) {
         // The case was handed out in the meantime or is not ready yet. Its page shows which.
         return Ok(Redirect::to(&format!("/cases/{id}")).into_response());
     }
-    let comers = all_comers(l, &case);
+    let recipients = all_recipients(l, &case);
     let copied = prints::list(&signed, &id).await.iter().flatten().any(|print| print.form == "paper-copy");
-    let copy = address(&format!("/cases/{id}/copy"), &[("back", &format!("/handing-out/{id}"))]);
+    let copy = url_with(&format!("/cases/{id}/copy"), &[("back", &format!("/handing-out/{id}"))]);
     let title = l.t("Выдать результат", "Hand out the result");
     let content = html! {
         h1 { (title) }
@@ -188,7 +188,7 @@ async fn ask(signed: Signed, Path(id): Path<String>) -> Shown {
             (request())
             fieldset {
                 legend { (l.t("Кто пришёл", "Who came")) }
-                @for (n, comer) in comers.iter().enumerate() {
+                @for (n, comer) in recipients.iter().enumerate() {
                     label.one { input type="radio" name="comer" value=(n) required autofocus[n == 0]; (comer.name) " " small { (comer.document) } }
                 }
                 label.one { input #other type="radio" name="comer" value="other" required; (l.t("Другой человек по доверенности", "Somebody else with a power of attorney")) }
@@ -212,7 +212,7 @@ async fn ask(signed: Signed, Path(id): Path<String>) -> Shown {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Came {
+struct HandOutForm {
     request: String,
     /// The index into the case's known recipients, or `other` for someone else.
     comer: String,
@@ -223,35 +223,35 @@ struct Came {
     paper: String,
 }
 
-impl Came {
+impl HandOutForm {
     /// Validates the form and describes the recipient for the receipt: name, identity document and any power
     /// of attorney.
-    fn received_by(&self, l: Language, comers: &[Comer]) -> Shown<String> {
-        let wrong = |field, words| Err(Trouble::new(l, "").at(field, words));
+    fn received_by(&self, l: Language, recipients: &[Recipient]) -> PageResult<String> {
+        let invalid = |field, message| Err(PageError::new(l, "").with_field(field, message));
         let typed = self.document.trim();
-        let known = self.comer.parse::<usize>().ok().and_then(|n| comers.get(n));
+        let known = self.comer.parse::<usize>().ok().and_then(|n| recipients.get(n));
         let (name, authority) = match known {
             Some(comer) => (comer.name.as_str(), ""),
             None => (self.name.trim(), self.authority.trim()),
         };
         let document = if typed.is_empty() { known.map_or("", |comer| &comer.document) } else { typed };
         if self.comer.is_empty() {
-            return Err(Trouble::new(l, l.t("Отметьте, кто пришёл", "Say who came")));
+            return Err(PageError::new(l, l.t("Отметьте, кто пришёл", "Say who came")));
         }
         if name.is_empty() {
-            return wrong("name", l.t("Кто получает?", "Who receives it?"));
+            return invalid("name", l.t("Кто получает?", "Who receives it?"));
         }
         if known.is_none() && authority.is_empty() {
-            return wrong(
+            return invalid(
                 "authority",
                 l.t("Без доверенности выдать нельзя", "Not without a power of attorney"),
             );
         }
         if document.is_empty() {
-            return wrong("document", l.t("Какой документ предъявлен?", "Which document was shown?"));
+            return invalid("document", l.t("Какой документ предъявлен?", "Which document was shown?"));
         }
         if self.checked.is_empty() {
-            return Err(Trouble::new(l, l.t("Сначала проверьте личность", "Check the identity first")));
+            return Err(PageError::new(l, l.t("Сначала проверьте личность", "Check the identity first")));
         }
         let authority = match authority {
             "" => String::new(),
@@ -261,14 +261,14 @@ impl Came {
     }
 }
 
-async fn issue(signed: Signed, Path(id): Path<String>, Form(came): Form<Came>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn issue(signed: SignedIn, Path(id): Path<String>, Form(form): Form<HandOutForm>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
-    let received_by = came.received_by(l, &all_comers(l, &case(&signed, &id).await?))?;
-    let step = Step::Issue(v1::IssueStep { received_by, paper_copy: !came.paper.is_empty() });
+    let received_by = form.received_by(l, &all_recipients(l, &case(&signed, &id).await?))?;
+    let step = Step::Issue(v1::IssueStep { received_by, paper_copy: !form.paper.is_empty() });
     let request =
-        v1::AdvanceCaseRequest { meta: forms::meta(&came.request, 0), case_id: id.clone(), step: Some(step) };
-    signed.call(request).await.map_err(|trouble| explained(l, trouble))?;
+        v1::AdvanceCaseRequest { meta: forms::meta(&form.request, 0), case_id: id.clone(), step: Some(step) };
+    signed.call(request).await.map_err(|error| explain_conflict(l, error))?;
     Ok(Redirect::to(&format!("/cases/{id}/issued?print=1")).into_response())
 }
 
@@ -279,31 +279,31 @@ mod tests {
     #[test]
     fn whoever_receives_it_is_named_with_a_document() {
         let l = Language::Russian;
-        let comers = [Comer {
+        let recipients = [Recipient {
             name: "Образцова Анна".into(),
             document: "Паспорт 0000 000001".into(),
             ..Default::default()
         }];
-        let came = |comer: &str, name: &str, document: &str, authority: &str| Came {
+        let form = |comer: &str, name: &str, document: &str, authority: &str| HandOutForm {
             comer: comer.into(),
             name: name.into(),
             document: document.into(),
             authority: authority.into(),
             checked: "1".into(),
-            ..Came::default()
+            ..HandOutForm::default()
         };
-        let named = |came: Came| came.received_by(l, &comers);
-        assert_eq!(named(came("0", "", "", "")).as_deref(), Ok("Образцова Анна, Паспорт 0000 000001"));
-        assert_eq!(named(came("0", "", "Паспорт 1", "")).as_deref(), Ok("Образцова Анна, Паспорт 1"));
-        let other = came("other", "Примеров Иван", "Паспорт 2", "№ 5");
+        let named = |form: HandOutForm| form.received_by(l, &recipients);
+        assert_eq!(named(form("0", "", "", "")).as_deref(), Ok("Образцова Анна, Паспорт 0000 000001"));
+        assert_eq!(named(form("0", "", "Паспорт 1", "")).as_deref(), Ok("Образцова Анна, Паспорт 1"));
+        let other = form("other", "Примеров Иван", "Паспорт 2", "№ 5");
         assert_eq!(named(other).as_deref(), Ok("Примеров Иван, Паспорт 2, доверенность № 5"));
-        for (came, field) in [
-            (came("other", "", "Паспорт 2", "№ 5"), "name"),
-            (came("other", "Примеров", "", "№ 5"), "document"),
-            (came("other", "Примеров", "Паспорт 2", " "), "authority"),
+        for (form, field) in [
+            (form("other", "", "Паспорт 2", "№ 5"), "name"),
+            (form("other", "Примеров", "", "№ 5"), "document"),
+            (form("other", "Примеров", "Паспорт 2", " "), "authority"),
         ] {
-            assert!(named(came).is_err_and(|trouble| trouble.fields.contains_key(field)));
+            assert!(named(form).is_err_and(|trouble| trouble.fields.contains_key(field)));
         }
-        assert!(named(Came { checked: String::new(), ..came("0", "", "", "") }).is_err());
+        assert!(named(HandOutForm { checked: String::new(), ..form("0", "", "", "") }).is_err());
     }
 }

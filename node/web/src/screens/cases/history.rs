@@ -1,10 +1,10 @@
 //! A case's history in the staff's own terms, newest event first (R-C2).
 
-use super::{applicant::Words, catalogue::Catalogue};
+use super::{applicant::Label, catalogue::Catalogue};
 use crate::{
-    error::Shown,
+    error::PageResult,
     ui::{Language, labels, time},
-    visit::Signed,
+    visit::SignedIn,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, CaseState};
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 /// Fetches a case's whole history, oldest first. Returns `None` if the office is offline, because its server
 /// does not have the cluster's journal.
-pub async fn events(signed: &Signed, id: &str) -> Shown<Option<Vec<v1::JournalEvent>>> {
+pub async fn events(signed: &SignedIn, id: &str) -> PageResult<Option<Vec<v1::JournalEvent>>> {
     let mut events = Vec::new();
     let mut page_token = String::new();
     loop {
@@ -23,7 +23,7 @@ pub async fn events(signed: &Signed, id: &str) -> Shown<Option<Vec<v1::JournalEv
             ..Default::default()
         };
         let page = match signed.call(request).await {
-            Err(trouble) if trouble.waits_for_line() => return Ok(None),
+            Err(error) if error.needs_link() => return Ok(None),
             page => page?,
         };
         events.extend(page.events);
@@ -64,7 +64,7 @@ pub fn state(name: &str) -> CaseState {
 }
 
 /// The history label of each completed step, by step name.
-const STEPS: [(&str, Words); 15] = [
+const STEPS: [(&str, Label); 15] = [
     ("accept", ("Документы приняты", "Documents accepted")),
     ("request-interagency", ("Направлен межведомственный запрос", "Interagency request sent")),
     ("interagency-answered", ("Получен ответ на запрос", "Interagency request answered")),
@@ -93,10 +93,10 @@ pub fn section(
 ) -> Markup {
     // Hide internal events, which mean nothing to an officer. A refused application is already displayed
     // through its step.
-    let within =
+    let internal =
         ["application_refused", "number_given", "ticket_answered", "listed", "timers_set", "noticed"];
-    let told = events.iter().filter(|event| !within.contains(&event.kind.as_str()));
-    let told: Vec<_> = told.collect();
+    let visible = events.iter().filter(|event| !internal.contains(&event.kind.as_str()));
+    let visible: Vec<_> = visible.collect();
     // Merge documents that were accepted together into one line.
     let together = |one: &&v1::JournalEvent, next: &&v1::JournalEvent| {
         one.kind == "document_added" && next.kind == one.kind && next.actor == one.actor
@@ -105,10 +105,10 @@ pub fn section(
         section #history.panel {
             h2 { (l.t("История", "History")) }
             @if partial { p.waits { (l.t("Без связи история неполная: видны только шаги дела.", "Without the line the history is partial: only the steps are seen.")) } }
-            ol.timeline { @for events in told.chunk_by(together).rev() {
+            ol.timeline { @for events in visible.chunk_by(together).rev() {
                 li {
                     time { (time::moment(events[0].time.as_ref(), offset)) }
-                    div { (told_by(l, case, events, catalogue, people)) }
+                    div { (describe(l, case, events, catalogue, people)) }
                     small { (who(l, events[0].actor.as_ref(), people)) }
                 }
             } }
@@ -117,7 +117,7 @@ pub fn section(
 }
 
 /// Describes one history line. `events` has several elements only for documents that were accepted together.
-fn told_by(
+fn describe(
     l: Language,
     case: &v1::Case,
     events: &[&v1::JournalEvent],
@@ -125,7 +125,7 @@ fn told_by(
     people: &BTreeMap<String, String>,
 ) -> Markup {
     let event = events[0];
-    let fact = |name: &str| event.details.get(name).map_or("", String::as_str);
+    let detail = |name: &str| event.details.get(name).map_or("", String::as_str);
     match event.kind.as_str() {
         "opened" => html! { p { (l.t("Дело открыто", "Case opened")) } },
         "document_added" => {
@@ -134,19 +134,19 @@ fn told_by(
             html! { p { (l.t("Приняты документы: ", "Documents taken: ")) (names.join(", ")) } }
         }
         "officer_set" => {
-            let officer = fact("officer");
+            let officer = detail("officer");
             html! { p { (l.t("Дело ведёт ", "The case is with ")) (people.get(officer).map_or(officer, String::as_str)) } }
         }
         "stepped" => {
-            let step = fact("step");
+            let step = detail("step");
             let known = STEPS.iter().find(|(name, _)| *name == step);
-            let due = ["accept", "resume"].contains(&step).then(|| time::day(fact("deadline")));
+            let due = ["accept", "resume"].contains(&step).then(|| time::day(detail("deadline")));
             html! {
                 p {
                     strong { (known.map_or(event.text.as_str(), |(_, words)| l.t(words.0, words.1))) }
                     @if let Some(due) = due.filter(|due| !due.is_empty()) { ", " (l.t("срок", "due")) " " (due) }
                 }
-                p { (remark(case, step, fact("note"), catalogue)) }
+                p { (remark(case, step, detail("note"), catalogue)) }
             }
         }
         _ => html! { p { (event.text) } },
@@ -176,7 +176,7 @@ fn who(l: Language, actor: Option<&v1::Actor>, people: &BTreeMap<String, String>
 }
 
 /// Returns the label of a case state, given its name in a refusal's details.
-pub fn state_words(l: Language, name: &str) -> &'static str {
+pub fn state_label(l: Language, name: &str) -> &'static str {
     labels::case(l, state(name))
 }
 

@@ -1,8 +1,8 @@
 //! The hand-out receipt (расписка о выдаче): what was handed out, to whom, when and by whom, with room for
 //! signatures. It can be reprinted.
 
-use super::{WORKERS, applicant, case, catalogue::Catalogue, handing_out::is_ready, list::listed};
-use crate::{error::Shown, screens::prints, server::App, ui::page, visit::Signed};
+use super::{CASE_ROLES, applicant, case, catalogue::Catalogue, handing_out::is_ready, list::list_page};
+use crate::{error::PageResult, screens::prints, server::App, ui::page, visit::SignedIn};
 use axum::{
     Router,
     extract::{Path, Query},
@@ -19,25 +19,29 @@ pub fn routes() -> Router<Arc<App>> {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Ask {
+struct PrintQuery {
     /// If it is non-empty, the page prints as soon as it opens.
     print: String,
 }
 
 /// Returns the same applicant's other cases that are ready at this office. This is only a hint, so errors
 /// yield an empty list.
-async fn others(signed: &Signed, case: &v1::Case) -> Vec<v1::CaseSummary> {
+async fn others(signed: &SignedIn, case: &v1::Case) -> Vec<v1::CaseSummary> {
     let Some(number) = case.applicants.first().and_then(applicant::number) else { return Vec::new() };
     let found =
-        listed(signed, By::Applicant(number), "", 50).await.map(|page| page.cases).unwrap_or_default();
+        list_page(signed, By::Applicant(number), "", 50).await.map(|page| page.cases).unwrap_or_default();
     found.into_iter().filter(|one| one.office == case.office && is_ready(one.state())).collect()
 }
 
-async fn show(signed: Signed, Path(id): Path<String>, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn show(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Query(query): Query<PrintQuery>,
+) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (case, catalogue) = tokio::try_join!(case(&signed, &id), Catalogue::load(&signed))?;
-    let sheet = prints::kept_once(&signed, &id, "issue", !ask.print.is_empty());
+    let sheet = prints::stored_sheet(&signed, &id, "issue", !query.print.is_empty());
     let (sheet, others) = tokio::join!(sheet, others(&signed, &case));
     let title = l.t("Расписка о выдаче", "Receipt of the result");
     let content = html! {

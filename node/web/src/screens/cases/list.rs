@@ -1,15 +1,15 @@
 //! The officer's case lists: search results, own cases, cases that are due, and the office's cases by state.
 
 use super::{
-    WORKERS,
+    CASE_ROLES,
     catalogue::Catalogue,
-    find::{Found, find, not_yet, search_box},
+    find::{SearchResults, find, list_unavailable, search_box},
 };
 use crate::{
-    error::Shown,
+    error::PageResult,
     server::App,
-    ui::{Language, labels, page, parts::nothing, time},
-    visit::Signed,
+    ui::{Language, labels, page, parts::empty_message, time},
+    visit::SignedIn,
 };
 use axum::{
     Router,
@@ -29,7 +29,7 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/cases", get(show)).route("/cases/find", get(found))
 }
 
-const PAGE: u32 = 25;
+const PAGE_SIZE: u32 = 25;
 
 /// The states by which cases can be browsed, in workflow order.
 const STATES: [CaseState; 9] = [
@@ -46,7 +46,7 @@ const STATES: [CaseState; 9] = [
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub struct Ask {
+pub struct ListQuery {
     pub find: String,
     /// A flag sent when the user presses Enter. It makes a full case number open that case.
     pub open: String,
@@ -57,75 +57,77 @@ pub struct Ask {
     pub page: String,
 }
 
-async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn show(signed: SignedIn, Query(query): Query<ListQuery>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let catalogue = Catalogue::load(&signed).await?;
-    let typed = ask.find.trim();
-    let shown = if typed.is_empty() {
-        lists(&signed, &catalogue, &ask).await?
+    let typed = query.find.trim();
+    let body = if typed.is_empty() {
+        lists(&signed, &catalogue, &query).await?
     } else {
         let found = find(&signed, typed).await?;
-        if let ([case], true, false) = (found.cases.as_slice(), found.exact, ask.open.is_empty()) {
+        if let ([case], true, false) = (found.cases.as_slice(), found.exact, query.open.is_empty()) {
             return Ok(Redirect::to(&format!("/cases/{}", case.case_id)).into_response());
         }
         results(&signed, &catalogue, &found)?
     };
     let title = l.t("Дела", "Cases");
-    let content = html! { h1 { (title) } (search_box(l, "/cases", typed)) #found { (shown) } };
+    let content = html! { h1 { (title) } (search_box(l, "/cases", typed)) #found { (body) } };
     Ok(page::full(&signed, title, content).into_response())
 }
 
 /// Renders the search results while the user types, or the default lists if the box is empty.
-async fn found(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn found(signed: SignedIn, Query(query): Query<ListQuery>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let catalogue = Catalogue::load(&signed).await?;
-    match ask.find.trim() {
-        "" => lists(&signed, &catalogue, &ask).await,
+    match query.find.trim() {
+        "" => lists(&signed, &catalogue, &query).await,
         typed => results(&signed, &catalogue, &find(&signed, typed).await?),
     }
 }
 
-fn results(signed: &Signed, catalogue: &Catalogue, found: &Found) -> Shown<Markup> {
+fn results(signed: &SignedIn, catalogue: &Catalogue, found: &SearchResults) -> PageResult<Markup> {
     Ok(html! { (table(signed, catalogue, &found.cases)?) (found.remarks(signed.l)) })
 }
 
-async fn lists(signed: &Signed, catalogue: &Catalogue, ask: &Ask) -> Shown<Markup> {
+async fn lists(signed: &SignedIn, catalogue: &Catalogue, query: &ListQuery) -> PageResult<Markup> {
     let l = signed.l;
     let office = signed.office()?;
-    let state = CaseState::try_from(ask.state).unwrap_or_default();
+    let state = CaseState::try_from(query.state).unwrap_or_default();
     if state != CaseState::Unspecified {
         let by = By::Office(OfficeFilter { office: office.code.clone(), state: state.into() });
-        let cases = listed(signed, by, &ask.page, PAGE).await?;
+        let cases = list_page(signed, by, &query.page, PAGE_SIZE).await?;
         return Ok(html! {
             h2 { (labels::case(l, state)) " · " (office.name) }
             (table(signed, catalogue, &cases.cases)?)
-            (pages(l, &format!("/cases?state={}&page=", ask.state), &ask.page, &cases.next_page_token))
+            (pages(l, &format!("/cases?state={}&page=", query.state), &query.page, &cases.next_page_token))
             (states(l, state))
         });
     }
     let today = time::today(office.utc_offset_minutes).to_string();
     let due = By::Deadline(DeadlineFilter { office: office.code.clone(), from: String::new(), to: today });
     let mine = By::Officer(OfficerFilter { officer: signed.me.id.clone() });
-    let (due, mine) =
-        tokio::join!(listed(signed, due, &ask.due, PAGE), listed(signed, mine, &ask.mine, PAGE));
+    let (due, mine) = tokio::join!(
+        list_page(signed, due, &query.due, PAGE_SIZE),
+        list_page(signed, mine, &query.mine, PAGE_SIZE)
+    );
     let due = due?;
     Ok(html! {
         section #due {
             h2 { (l.t("Срок сегодня или прошёл", "Due today or overdue")) }
-            @if due.cases.is_empty() { (nothing(l.t("Таких дел нет", "There are no such cases"))) }
+            @if due.cases.is_empty() { (empty_message(l.t("Таких дел нет", "There are no such cases"))) }
             (table(signed, catalogue, &due.cases)?)
-            (pages(l, "/cases?due=", &ask.due, &due.next_page_token))
+            (pages(l, "/cases?due=", &query.due, &due.next_page_token))
         }
         section #mine {
             h2 { (l.t("Мои дела", "My cases")) }
             @match &mine {
                 Ok(mine) => {
-                    @if mine.cases.is_empty() { (nothing(l.t("У вас нет незакрытых дел", "You have no open cases"))) }
+                    @if mine.cases.is_empty() { (empty_message(l.t("У вас нет незакрытых дел", "You have no open cases"))) }
                     (table(signed, catalogue, &mine.cases)?)
-                    (pages(l, "/cases?mine=", &ask.mine, &mine.next_page_token))
+                    (pages(l, "/cases?mine=", &query.mine, &mine.next_page_token))
                 }
-                Err(trouble) => (not_yet(l, trouble)),
+                Err(trouble) => (list_unavailable(l, trouble)),
             }
         }
         (states(l, state))
@@ -145,7 +147,12 @@ fn states(l: Language, now: CaseState) -> Markup {
 
 /// Fetches one page of a case list. It falls back to the first page if the token is stale, as happens at
 /// midnight.
-pub async fn listed(signed: &Signed, by: By, token: &str, page_size: u32) -> Shown<v1::ListCasesResponse> {
+pub async fn list_page(
+    signed: &SignedIn,
+    by: By,
+    token: &str,
+    page_size: u32,
+) -> PageResult<v1::ListCasesResponse> {
     let request = v1::ListCasesRequest {
         filter: Some(v1::CaseFilter { by: Some(by) }),
         page_size,
@@ -153,7 +160,7 @@ pub async fn listed(signed: &Signed, by: By, token: &str, page_size: u32) -> Sho
         ..Default::default()
     };
     match signed.call(request.clone()).await {
-        Err(trouble) if trouble.is("PAGE_TOKEN_STALE") => {
+        Err(error) if error.is("PAGE_TOKEN_STALE") => {
             signed.call(v1::ListCasesRequest { page_token: String::new(), ..request }).await
         }
         answer => answer,
@@ -172,7 +179,7 @@ pub fn pages(l: Language, address: &str, token: &str, next: &str) -> Markup {
     }
 }
 
-fn table(signed: &Signed, catalogue: &Catalogue, cases: &[v1::CaseSummary]) -> Shown<Markup> {
+fn table(signed: &SignedIn, catalogue: &Catalogue, cases: &[v1::CaseSummary]) -> PageResult<Markup> {
     let l = signed.l;
     let offset = signed.office()?.utc_offset_minutes;
     let today = time::today(offset).to_string();

@@ -13,7 +13,7 @@ mod list;
 mod page;
 mod steps;
 
-use crate::{error::Shown, server::App, visit::Signed};
+use crate::{error::PageResult, server::App, visit::SignedIn};
 use axum::Router;
 use okno_client::v1;
 use std::{collections::BTreeMap, sync::Arc};
@@ -30,22 +30,22 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 /// The roles that may work with cases through these pages.
-pub const WORKERS: &[&str] = &["officer", "head"];
+pub const CASE_ROLES: &[&str] = &["officer", "head"];
 
-pub async fn case(signed: &Signed, id: &str) -> Shown<v1::Case> {
+pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
     let answer = signed.call(v1::GetCaseRequest { case_id: id.to_owned(), ..Default::default() }).await?;
     Ok(answer.case.unwrap_or_default())
 }
 
 /// Returns the UTC offset of a case's office, in minutes. It is taken from the user's own offices, because
 /// anyone who may read the case works there.
-pub fn offset(signed: &Signed, office: &str) -> i32 {
+pub fn offset(signed: &SignedIn, office: &str) -> i32 {
     let own = signed.me.works_in.iter().find(|own| own.code == office);
     own.map_or(0, |office| office.utc_offset_minutes)
 }
 
 /// Fetches the names of an office's people by id. On failure it returns an empty map, and pages show the ids.
-pub async fn people(signed: &Signed, office: &str) -> BTreeMap<String, String> {
+pub async fn people(signed: &SignedIn, office: &str) -> BTreeMap<String, String> {
     let request = v1::ListPeopleRequest { office: office.to_owned(), page_size: 500, ..Default::default() };
     let people = signed.call(request).await.map(|answer| answer.people).unwrap_or_default();
     people.into_iter().map(|person| (person.person_id, person.name)).collect()

@@ -1,26 +1,26 @@
 //! The page of a single case: its details, its status and the actions now available.
 
 use super::{
-    WORKERS, applicant, case,
+    CASE_ROLES, applicant, case,
     catalogue::Catalogue,
     documents, history,
-    list::{due, listed},
+    list::{due, list_page},
     offset, people, steps,
 };
 use crate::{
-    error::Shown,
+    error::PageResult,
     screens::{
         handover, notices, prints,
-        registers::{guides, requests::told},
+        registers::{guides, requests::describe_delivery},
         requests::{self as asks, Requests},
     },
     server::App,
     ui::{
         Language, labels, page,
-        parts::{act, note, waits_for_line},
+        parts::{action_form, note, offline_section},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{Router, extract::Path, routing::get};
 use maud::{Markup, html};
@@ -34,8 +34,8 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/cases/{id}", get(show))
 }
 
-async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (case, events, catalogue) =
         tokio::try_join!(case(&signed, &id), history::events(&signed, &id), Catalogue::load(&signed))?;
@@ -45,13 +45,13 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
         notices::load(&signed, &id)
     );
     let notices = match notices {
-        Err(trouble) if trouble.waits_for_line() => None,
+        Err(error) if error.needs_link() => None,
         notices => Some(notices?),
     };
     // A node of the previous release does not support scans. Display the case anyway.
     let scans = scans.unwrap_or_default();
     let printed = prints::list(&signed, &id).await.unwrap_or_default();
-    let asked = asks::load(&signed, &id).await;
+    let data_requests = asks::load(&signed, &id).await;
     let offset = offset(&signed, &case.office);
     let guide = guides::panel(&signed, &case.service, false).await;
     let handover = handover::case::panel(&signed, &case).await;
@@ -69,17 +69,17 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
     let content = html! {
         h1 { (title) " " span.state data-state=(i32::from(case.state())) { (state) } }
         p.subject { (catalogue.service(&case.service)) }
-        (remarks(l, &case, &catalogue, offset))
+        (warnings(l, &case, &catalogue, offset))
         div.columns.case {
             div {
                 (applicants(l, &case))
                 (documents::section(l, &case, &scans, &catalogue, offset))
-                (asks::section(l, &case, &asked, offset))
-                (requests(l, &case, &asked, &catalogue, offset))
+                (asks::section(l, &case, &data_requests, offset))
+                (requests(l, &case, &data_requests, &catalogue, offset))
                 (prints::section(l, &case, &printed, &people, offset))
                 @match &notices {
                     Some(notices) => (notices::section(l, &case, notices, offset)),
-                    None => (waits_for_line(l, "told", l.t("Уведомления заявителю", "Notices to the applicant"))),
+                    None => (offline_section(l, "told", l.t("Уведомления заявителю", "Notices to the applicant"))),
                 }
                 (history::section(l, &case, &events, &catalogue, &people, offset, partial))
             }
@@ -93,7 +93,7 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
                     a href=(crate::screens::signing::path(&id)) { (l.t("Подписи", "Signatures")) }
                     @if !case.received_by.is_empty() { a href=(format!("/cases/{id}/issued")) { (l.t("Расписка о выдаче", "Receipt of the result")) } }
                     @if !case.number.is_empty() { a href=(format!("/complaints/new?case={}", case.number)) { (l.t("Жалоба по этому делу", "Complaint about this case")) } }
-                    (act("/reception/again", l.t("Новый приём с этим заявителем", "New reception of this applicant"), "", "small", html! { input type="hidden" name="case" value=(id); }))
+                    (action_form("/reception/again", l.t("Новый приём с этим заявителем", "New reception of this applicant"), "", "small", html! { input type="hidden" name="case" value=(id); }))
                 }
             }
         }
@@ -103,13 +103,13 @@ async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
 
 /// Returns true if the case is among the user's own. Without the history, nothing more can be known about who
 /// is responsible for it.
-async fn is_mine(signed: &Signed, id: &str) -> bool {
+async fn is_mine(signed: &SignedIn, id: &str) -> bool {
     let mine = By::Officer(OfficerFilter { officer: signed.me.id.clone() });
-    listed(signed, mine, "", 200).await.is_ok_and(|mine| mine.cases.iter().any(|case| case.case_id == id))
+    list_page(signed, mine, "", 200).await.is_ok_and(|mine| mine.cases.iter().any(|case| case.case_id == id))
 }
 
 /// Renders the warnings at the top of the page, such as missing documents or expired periods.
-fn remarks(l: Language, case: &v1::Case, catalogue: &Catalogue, offset: i32) -> Markup {
+fn warnings(l: Language, case: &v1::Case, catalogue: &Catalogue, offset: i32) -> Markup {
     let missing = documents::missing(case, catalogue);
     let today = time::today(offset).to_string();
     html! {
@@ -170,12 +170,12 @@ fn facts(
     }
 }
 
-fn take_over(signed: &Signed, case: &v1::Case, officer: Option<&str>) -> Markup {
+fn take_over(signed: &SignedIn, case: &v1::Case, officer: Option<&str>) -> Markup {
     let l = signed.l;
     let over = matches!(case.state(), CaseState::Issued | CaseState::Withdrawn | CaseState::Archived);
     html! {
         @if !over && officer != Some(signed.me.id.as_str()) {
-            (act(&format!("/cases/{}/take-over", case.case_id), l.t("Взять дело себе", "Take the case over"), "", "small", html! {}))
+            (action_form(&format!("/cases/{}/take-over", case.case_id), l.t("Взять дело себе", "Take the case over"), "", "small", html! {}))
         }
     }
 }
@@ -208,7 +208,7 @@ fn person(l: Language, applicant: &v1::Applicant) -> Markup {
         } @else { @for field in group.fields.iter().filter(|field| !field.value.is_empty() && **field.value != title) {
             dt { (l.t(field.label.0, field.label.1)) }
             dd {
-                @let shown = applicant::shown(l, &field.name, field.value);
+                @let shown = applicant::display_value(l, &field.name, field.value);
                 @if field.name.ends_with(".phone") { a href=(format!("tel:{}", field.value)) { (shown) } } @else { (shown) }
             }
         } } } }
@@ -217,8 +217,15 @@ fn person(l: Language, applicant: &v1::Applicant) -> Markup {
 }
 
 /// Renders the case's free-form interagency requests, meaning those that are not requests for a kind of data.
-fn requests(l: Language, case: &v1::Case, asked: &Requests, catalogue: &Catalogue, offset: i32) -> Markup {
-    let others: Vec<_> = case.interagency_requests.iter().filter(|one| !asked.has(one.number)).collect();
+fn requests(
+    l: Language,
+    case: &v1::Case,
+    data_requests: &Requests,
+    catalogue: &Catalogue,
+    offset: i32,
+) -> Markup {
+    let others: Vec<_> =
+        case.interagency_requests.iter().filter(|one| !data_requests.has(one.number)).collect();
     html! {
         @if !others.is_empty() {
             section #requests.panel {
@@ -230,10 +237,10 @@ fn requests(l: Language, case: &v1::Case, asked: &Requests, catalogue: &Catalogu
                             th scope="row" { (one.number) }
                             td { (catalogue.authority(&one.authority)) }
                             td { (one.subject) }
-                            td { (told(l, one.sent_by.as_ref(), false, &time::moment(one.sent_at.as_ref(), offset))) }
+                            td { (describe_delivery(l, one.sent_by.as_ref(), false, &time::moment(one.sent_at.as_ref(), offset))) }
                             td {
                                 @if one.answered_at.is_none() { span.tag.soon { (l.t("ждём", "awaited")) } }
-                                @else { (one.answer) br; small { (told(l, one.answered_by.as_ref(), true, &time::moment(one.answered_at.as_ref(), offset))) } }
+                                @else { (one.answer) br; small { (describe_delivery(l, one.answered_by.as_ref(), true, &time::moment(one.answered_at.as_ref(), offset))) } }
                             }
                         }
                     } }

@@ -4,9 +4,9 @@
 //! The table in `offered` only hides buttons that the cluster would refuse. The cluster decides what is
 //! possible (docs/administrator/case-states.md).
 
-use super::{WORKERS, catalogue::Catalogue, history};
+use super::{CASE_ROLES, catalogue::Catalogue, history};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::registers::requests,
     server::App,
@@ -14,7 +14,7 @@ use crate::{
         Language,
         parts::{Field, choice, field, request},
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -66,7 +66,7 @@ pub fn section(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
                 h2 { (l.t("Что сделать", "What to do")) }
                 (form(l, usual, case, catalogue))
                 @for step in others {
-                    details { summary { (words(l, step)) } (form(l, step, case, catalogue)) }
+                    details { summary { (step_label(l, step)) } (form(l, step, case, catalogue)) }
                 }
             }
         }
@@ -74,7 +74,7 @@ pub fn section(l: Language, case: &v1::Case, catalogue: &Catalogue) -> Markup {
 }
 
 /// Returns the button label of a step.
-fn words(l: Language, step: &str) -> &'static str {
+fn step_label(l: Language, step: &str) -> &'static str {
     match step {
         "accept" => l.t("Принять документы", "Accept the documents"),
         "request-interagency" => l.t("Межведомственный запрос", "Interagency request"),
@@ -96,13 +96,13 @@ fn words(l: Language, step: &str) -> &'static str {
 fn form(l: Language, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Markup {
     if step == "issue" {
         // Handing out has its own page, where the recipient's identity is checked first.
-        return html! { a.button href=(format!("/handing-out/{}", case.case_id)) { (words(l, step)) } };
+        return html! { a.button href=(format!("/handing-out/{}", case.case_id)) { (step_label(l, step)) } };
     }
     html! {
         form method="post" action=(format!("/cases/{}/steps/{step}", case.case_id)) data-steps {
             (request())
             (fields(l, step, case, catalogue))
-            button.danger[step == "withdraw"] { (if step == "withdraw" { l.t("Да, закрыть дело", "Yes, close the case") } else { words(l, step) }) }
+            button.danger[step == "withdraw"] { (if step == "withdraw" { l.t("Да, закрыть дело", "Yes, close the case") } else { step_label(l, step) }) }
         }
     }
 }
@@ -117,10 +117,10 @@ fn fields(l: Language, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Ma
     match step {
         "request-interagency" => {
             let documents = service.map_or(&[][..], |service| &service.documents);
-            let asked = documents.iter().filter(|kind| kind.need() == DocumentNeed::Interagency);
+            let requestable = documents.iter().filter(|kind| kind.need() == DocumentNeed::Interagency);
             html! {
-                (suggested("authority", l.t("Куда", "To"), "", true, catalogue.authorities().into_iter().map(|(_, name)| name)))
-                (suggested("subject", l.t("О чём", "About"), "", true, asked.map(|kind| catalogue.text(kind.name.as_ref()))))
+                (suggest_field("authority", l.t("Куда", "To"), "", true, catalogue.authorities().into_iter().map(|(_, name)| name)))
+                (suggest_field("subject", l.t("О чём", "About"), "", true, requestable.map(|kind| catalogue.text(kind.name.as_ref()))))
                 (requests::fields(l, step, false))
             }
         }
@@ -166,7 +166,7 @@ fn fields(l: Language, step: &str, case: &v1::Case, catalogue: &Catalogue) -> Ma
 }
 
 /// Renders a text input with a list of suggested values.
-pub fn suggested<'a>(
+pub fn suggest_field<'a>(
     name: &str,
     label: &str,
     value: &str,
@@ -185,7 +185,7 @@ pub fn suggested<'a>(
 
 fn suspension(l: Language, service: Option<&v1::Service>, catalogue: &Catalogue) -> Markup {
     let reasons = service.map_or(&[][..], |service| &service.suspension_reasons);
-    let shown: Vec<_> = reasons
+    let options: Vec<_> = reasons
         .iter()
         .map(|reason| {
             let name = catalogue.text(reason.name.as_ref());
@@ -199,7 +199,7 @@ fn suspension(l: Language, service: Option<&v1::Service>, catalogue: &Catalogue)
         })
         .collect();
     html! {
-        (choice("reason", l.t("Основание", "Ground"), "", shown.iter().map(|(code, words)| (*code, words.as_str()))))
+        (choice("reason", l.t("Основание", "Ground"), "", options.iter().map(|(code, words)| (*code, words.as_str()))))
         @if reasons.iter().any(|reason| reason.longest.is_none()) {
             (field(Field { name: "days", label: l.t("Календарных дней, если срок назначен", "Calendar days, if a term was set"), digits: true, ..Field::default() }))
         }
@@ -230,7 +230,7 @@ struct Fields {
 }
 
 impl Fields {
-    fn step(self, l: Language, step: &str) -> Shown<Step> {
+    fn step(self, l: Language, step: &str) -> PageResult<Step> {
         let Self { authority, subject, number, reason, days, reference, note, request: _ } = self;
         Ok(match step {
             "accept" => Step::Accept(v1::AcceptStep {}),
@@ -244,12 +244,12 @@ impl Fields {
                 Step::SendToAuthority(v1::SendToAuthorityStep { register_number: reference })
             }
             "suspend" => {
-                let wrong = || {
-                    Trouble::new(l, "")
-                        .at("days", l.t("Число дней, например 30", "A number of days, such as 30"))
+                let invalid = || {
+                    PageError::new(l, "")
+                        .with_field("days", l.t("Число дней, например 30", "A number of days, such as 30"))
                 };
                 let days = Some(days.trim()).filter(|days| !days.is_empty());
-                let days = days.map(|days| days.parse().map_err(|_| wrong())).transpose()?;
+                let days = days.map(|days| days.parse().map_err(|_| invalid())).transpose()?;
                 let term = days.map(|days| v1::Term { days, kind: DayKind::Calendar.into() });
                 Step::Suspend(v1::SuspendStep { reason, term })
             }
@@ -260,25 +260,29 @@ impl Fields {
             "withdraw" => Step::Withdraw(v1::WithdrawStep { reason: note }),
             "mark-unclaimed" => Step::MarkUnclaimed(v1::MarkUnclaimedStep {}),
             "archive" => Step::Archive(v1::ArchiveStep {}),
-            _ => return Err(Trouble::not_found(l)),
+            _ => return Err(PageError::not_found(l)),
         })
     }
 }
 
-async fn advance(signed: Signed, Path((id, step)): Path<(String, String)>, RawForm(sent): RawForm) -> Shown {
-    signed.needs(WORKERS)?;
+async fn advance(
+    signed: SignedIn,
+    Path((id, step)): Path<(String, String)>,
+    RawForm(body): RawForm,
+) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let unreadable = |_| {
-        Trouble::new(
+        PageError::new(
             signed.l,
             signed.l.t("Форма повреждена, обновите страницу", "The form is damaged: reload the page"),
         )
     };
-    let fields: Fields = serde_urlencoded::from_bytes(&sent).map_err(unreadable)?;
-    let way: requests::Way = serde_urlencoded::from_bytes(&sent).map_err(unreadable)?;
+    let fields: Fields = serde_urlencoded::from_bytes(&body).map_err(unreadable)?;
+    let delivery: requests::DeliveryForm = serde_urlencoded::from_bytes(&body).map_err(unreadable)?;
     let meta = forms::meta(&fields.request, 0);
     let step = fields.step(signed.l, &step)?;
-    let explained = |trouble| explained(signed.l, trouble);
-    if !way.record(&signed, meta.clone(), &id, &step).await.map_err(explained)? {
+    let explained = |error| explain_conflict(signed.l, error);
+    if !delivery.record(&signed, meta.clone(), &id, &step).await.map_err(explained)? {
         signed
             .call(v1::AdvanceCaseRequest { meta, case_id: id.clone(), step: Some(step) })
             .await
@@ -288,17 +292,17 @@ async fn advance(signed: Signed, Path((id, step)): Path<(String, String)>, RawFo
 }
 
 /// Rewords the refusal of a step that is no longer possible because a colleague changed the case first.
-pub fn explained(l: Language, mut trouble: Trouble) -> Trouble {
-    if trouble.is("CASE_STEP_IMPOSSIBLE")
-        && let Some(state) = trouble.details.get("state")
+pub fn explain_conflict(l: Language, mut error: PageError) -> PageError {
+    if error.is("CASE_STEP_IMPOSSIBLE")
+        && let Some(state) = error.details.get("state")
     {
-        let now = history::state_words(l, state);
-        trouble.text = match l {
+        let now = history::state_label(l, state);
+        error.text = match l {
             Language::Russian => format!("Дело уже в другом состоянии: «{now}». Обновите страницу."),
             Language::English => format!("The case is in another state by now: {now}. Reload the page."),
         };
     }
-    trouble
+    error
 }
 
 #[derive(Debug, Deserialize)]
@@ -306,8 +310,8 @@ struct TakeOver {
     request: String,
 }
 
-async fn take_over(signed: Signed, Path(id): Path<String>, Form(form): Form<TakeOver>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn take_over(signed: SignedIn, Path(id): Path<String>, Form(form): Form<TakeOver>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     signed.call(v1::TakeOverCaseRequest { meta: forms::meta(&form.request, 0), case_id: id.clone() }).await?;
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }

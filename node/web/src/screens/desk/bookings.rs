@@ -2,15 +2,15 @@
 
 use super::{frame, services, ticket};
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
-    screens::{address, lists::every, names, reception::service},
+    screens::{lists::every, names, reception::service, url_with},
     ui::{
         Language, labels,
-        parts::{act, note, nothing, request},
+        parts::{action_form, empty_message, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form,
@@ -29,7 +29,7 @@ const DAYS: i32 = 14;
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub struct Ask {
+pub struct BookingQuery {
     /// The selected day in ISO 8601. If empty, it is today in the list, or the first day with a free slot
     /// when booking.
     day: String,
@@ -70,7 +70,7 @@ fn to_warn(l: Language, hindered: &[v1::Booking]) -> Markup {
             section #to-warn.panel {
                 p { (l.t("Эти приёмы не состоятся, как записано. Предупредите посетителей; кто всё же придёт, получит талон.", "These visits cannot take place as booked. Warn the visitors; whoever comes all the same gets a ticket.")) }
                 p { @for (day, count) in days {
-                    a href=(address("/desk/bookings", &[("day", day)])) { (time::day(day)) ": " (count) } " "
+                    a href=(url_with("/desk/bookings", &[("day", day)])) { (time::day(day)) ": " (count) } " "
                 } }
             }
         }
@@ -78,32 +78,32 @@ fn to_warn(l: Language, hindered: &[v1::Booking]) -> Markup {
 }
 
 /// `GET /desk/bookings`: lists the appointments of one day.
-pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(&["officer", "head"])?;
+pub async fn show(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Markup> {
+    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let office = signed.office()?;
     let offset = office.utc_offset_minutes;
     let today = time::today(offset);
-    let day = ask.day.parse().unwrap_or(today);
+    let day = query.day.parse().unwrap_or(today);
     let of = || (office.code.clone(), day.to_string());
     let mut all = every!(signed.call, ListBookingsRequest { office: of().0, day: of().1 }, bookings);
     all.sort_by_key(|booking| time::millis(booking.slot.as_ref()));
     let hindered =
         every!(signed.call, ListBookingsRequest { office: office.code.clone(), hindered: true }, bookings);
     let services = names::services(&signed.visit).await?;
-    let booked = all.iter().find(|one| one.booking.as_ref().is_some_and(|one| one.code == ask.booked));
+    let booked = all.iter().find(|one| one.booking.as_ref().is_some_and(|one| one.code == query.booked));
     let content = html! {
-        @if let Some(booking) = booked { (note(l, true, &told(l, booking, offset))) }
+        @if let Some(booking) = booked { (note(l, true, &confirmation(l, booking, offset))) }
         (to_warn(l, &hindered))
         div.bar {
             nav.choices aria-label=(l.t("День", "Day")) {
                 @for date in days(today).take(7) {
-                    a href=(address("/desk/bookings", &[("day", &date.to_string())])) aria-current=[(date == day).then_some("date")] { (short(l, date, today)) }
+                    a href=(url_with("/desk/bookings", &[("day", &date.to_string())])) aria-current=[(date == day).then_some("date")] { (short_date(l, date, today)) }
                 }
             }
             a.button href="/desk/book" { (l.t("Записать посетителя", "Book for a visitor")) }
         }
-        @if all.is_empty() { (nothing(l.t("На этот день никто не записан", "Nobody has booked for this day"))) }
+        @if all.is_empty() { (empty_message(l.t("На этот день никто не записан", "Nobody has booked for this day"))) }
         @else { (table(l, &all, &services, day == today, offset)) }
     };
     Ok(frame(&signed, l.t("Запись", "Appointments"), content))
@@ -114,7 +114,7 @@ fn days(today: Date) -> impl Iterator<Item = Date> {
 }
 
 /// Formats a date relative to today: `сегодня`, `завтра` or `чт 24.12`.
-fn short(l: Language, date: Date, today: Date) -> String {
+fn short_date(l: Language, date: Date, today: Date) -> String {
     const DAYS: [&str; 7] = ["пн", "вт", "ср", "чт", "пт", "сб", "вс"];
     match (date - today).get_days() {
         0 => l.t("сегодня", "today").to_owned(),
@@ -128,7 +128,7 @@ fn short(l: Language, date: Date, today: Date) -> String {
 }
 
 /// Returns the booking confirmation that the officer reads out to the caller.
-fn told(l: Language, booking: &v1::Booking, offset: i32) -> String {
+fn confirmation(l: Language, booking: &v1::Booking, offset: i32) -> String {
     let code = grouped(booking);
     let at = time::local(booking.slot.as_ref(), offset).unwrap_or_default();
     let (day, clock) = (time::long_day(at.date(), l), at.strftime("%H:%M"));
@@ -166,12 +166,12 @@ fn table(l: Language, all: &[v1::Booking], services: &names::Names, today: bool,
                     }
                     td.actions {
                         @if today && matches!(state_now, BookingState::Booked | BookingState::Lapsed) {
-                            (act("/desk/came", l.t("Пришёл", "Has come"), "", "small", of.clone()))
+                            (action_form("/desk/came", l.t("Пришёл", "Has come"), "", "small", of.clone()))
                         }
                         @if state_now == BookingState::Booked {
                             details {
                                 summary { (l.t("Отменить", "Cancel")) }
-                                (act("/desk/unbook", l.t("Да, отменить запись", "Yes, cancel it"), "", "small", of))
+                                (action_form("/desk/unbook", l.t("Да, отменить запись", "Yes, cancel it"), "", "small", of))
                             }
                         }
                     }
@@ -183,7 +183,7 @@ fn table(l: Language, all: &[v1::Booking], services: &names::Names, today: bool,
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub struct Act {
+pub struct BookingForm {
     request: String,
     day: String,
     code: String,
@@ -192,39 +192,39 @@ pub struct Act {
     slot: i64,
 }
 
-impl Act {
+impl BookingForm {
     fn booking(&self) -> Option<v1::BookingRef> {
         Some(v1::BookingRef { day: self.day.clone(), code: self.code.clone() })
     }
 }
 
 /// Checks in a visitor who has arrived, and redirects to the page with the new ticket's number.
-pub async fn came(signed: Signed, Form(form): Form<Act>) -> Shown {
+pub async fn check_in(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResult {
     let office = signed.office()?.code.clone();
     let meta = forms::meta(&form.request, 0);
-    let came = signed.call(v1::CheckInRequest { meta, office, booking: form.booking() }).await?;
-    Ok(ticket::shown(&came.ticket.unwrap_or_default(), came.ahead))
+    let check_in = signed.call(v1::CheckInRequest { meta, office, booking: form.booking() }).await?;
+    Ok(ticket::redirect_to_ticket(&check_in.ticket.unwrap_or_default(), check_in.ahead))
 }
 
-pub async fn cancel(signed: Signed, Form(form): Form<Act>) -> Shown {
+pub async fn cancel(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResult {
     let office = signed.office()?.code.clone();
     let meta = forms::meta(&form.request, 0);
     signed.call(v1::CancelBookingRequest { meta, office, booking: form.booking() }).await?;
-    Ok(Redirect::to(&address("/desk/bookings", &[("day", &form.day)])).into_response())
+    Ok(Redirect::to(&url_with("/desk/bookings", &[("day", &form.day)])).into_response())
 }
 
 /// `GET /desk/book`: lets the officer choose a service, and then a day and a time.
-pub async fn choose(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(&["officer", "head"])?;
+pub async fn choose(signed: SignedIn, Query(query): Query<BookingQuery>) -> PageResult<Markup> {
+    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let title = l.t("Записать посетителя", "Book for a visitor");
-    if ask.service.is_empty() && ask.q.is_empty() {
+    if query.service.is_empty() && query.q.is_empty() {
         let content = html! {
             form.panel.new method="get" action="/desk/book" { (services::field(l, "book-service", l.t("Какая услуга нужна", "Which service"), true)) }
         };
         return Ok(frame(&signed, title, content));
     }
-    let code = services::chosen(&signed, &ask.service, &ask.q).await?;
+    let code = services::chosen(&signed, &query.service, &query.q).await?;
     let service = service::of(&signed, &code).await?;
     let office = signed.office()?;
     let today = time::today(office.utc_offset_minutes);
@@ -232,19 +232,19 @@ pub async fn choose(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
         let (office, service, day) = (office.code.clone(), code.clone(), date.to_string());
         let slots =
             signed.call(v1::ListSlotsRequest { office, service, day, ..Default::default() }).await?.slots;
-        Shown::Ok((date, slots))
+        PageResult::Ok((date, slots))
     }))
     .await?;
     let free: Vec<_> = free.into_iter().filter(|(_, slots)| !slots.is_empty()).collect();
-    let chosen = free.iter().find(|(date, _)| date.to_string() == ask.day).or(free.first());
+    let chosen = free.iter().find(|(date, _)| date.to_string() == query.day).or(free.first());
     let content = html! {
         p.subject { (service::name(l, &service)) " · " a href="/desk/book" { (l.t("Другая услуга", "Another service")) } }
         @match chosen {
-            None => (nothing(l.t("Свободного времени нет на две недели вперёд", "There is no free time within two weeks"))),
+            None => (empty_message(l.t("Свободного времени нет на две недели вперёд", "There is no free time within two weeks"))),
             Some((day, slots)) => {
                 nav.choices aria-label=(l.t("День", "Day")) {
                     @for (date, _) in &free {
-                        a href=(address("/desk/book", &[("service", &code), ("day", &date.to_string())])) aria-current=[(date == day).then_some("date")] { (short(l, *date, today)) }
+                        a href=(url_with("/desk/book", &[("service", &code), ("day", &date.to_string())])) aria-current=[(date == day).then_some("date")] { (short_date(l, *date, today)) }
                     }
                 }
                 h2 { (time::long_day(*day, l)) }
@@ -263,7 +263,7 @@ pub async fn choose(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     Ok(frame(&signed, title, content))
 }
 
-pub async fn book(signed: Signed, Form(form): Form<Act>) -> Shown {
+pub async fn book(signed: SignedIn, Form(form): Form<BookingForm>) -> PageResult {
     let slot = prost_types::Timestamp { seconds: form.slot / 1_000, nanos: 0 };
     let request = v1::BookSlotRequest {
         meta: forms::meta(&form.request, 0),
@@ -274,6 +274,6 @@ pub async fn book(signed: Signed, Form(form): Form<Act>) -> Shown {
         ..Default::default()
     };
     let booked = signed.call(request).await?.booking.and_then(|booking| booking.booking).unwrap_or_default();
-    let asks = [("day", booked.day.as_str()), ("booked", booked.code.as_str())];
-    Ok(Redirect::to(&address("/desk/bookings", &asks)).into_response())
+    let params = [("day", booked.day.as_str()), ("booked", booked.code.as_str())];
+    Ok(Redirect::to(&url_with("/desk/bookings", &params)).into_response())
 }

@@ -3,14 +3,14 @@
 
 use super::{name, reference, services, tickets};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::{
-        address,
         reception::{draft::Reception, people},
+        url_with,
     },
     server::App,
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -24,7 +24,7 @@ use std::sync::Arc;
 /// The fields of all queue command forms. Fields that a form does not send are empty.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Act {
+struct CommandForm {
     request: String,
     ticket: String,
     /// A ticket number as the officer typed it.
@@ -49,7 +49,7 @@ macro_rules! commands {
                 .route("/desk/call-number", post(call_number))
                 .route("/desk/redirect", post(redirect))
                 .route("/desk/end", post(end))
-                $(.route($path, post(async |signed: Signed, Form(act): Form<Act>| -> Shown {
+                $(.route($path, post(async |signed: SignedIn, Form(act): Form<CommandForm>| -> PageResult {
                     let office = signed.office()?.code.clone();
                     let meta = forms::meta(&act.request, 0);
                     signed.call(v1::$Request { meta, office, $($field: $value(&signed, &act)?),* }).await?;
@@ -60,14 +60,14 @@ macro_rules! commands {
 }
 
 commands! {
-    "/desk/open" => OpenWindowRequest { window: here };
-    "/desk/close" => CloseWindowRequest { window: here };
-    "/desk/break" => StartBreakRequest { window: here, minutes: minutes };
-    "/desk/call-next" => CallNextRequest { window: here };
-    "/desk/call-again" => CallAgainRequest { ticket: ticket, window: here };
-    "/desk/no-show" => FinishServiceRequest { ticket: ticket, window: here, outcome: no_show };
-    "/desk/put-off" => PutOffTicketRequest { ticket: ticket, window: here, minutes: minutes };
-    "/desk/return" => ReturnTicketRequest { ticket: ticket, window: here };
+    "/desk/open" => OpenWindowRequest { window: own_window };
+    "/desk/close" => CloseWindowRequest { window: own_window };
+    "/desk/break" => StartBreakRequest { window: own_window, minutes: minutes };
+    "/desk/call-next" => CallNextRequest { window: own_window };
+    "/desk/call-again" => CallAgainRequest { ticket: ticket, window: own_window };
+    "/desk/no-show" => FinishServiceRequest { ticket: ticket, window: own_window, outcome: no_show };
+    "/desk/put-off" => PutOffTicketRequest { ticket: ticket, window: own_window, minutes: minutes };
+    "/desk/return" => ReturnTicketRequest { ticket: ticket, window: own_window };
     "/desk/bind" => BindTicketRequest { ticket: ticket, window: chosen };
     "/desk/leave" => LeaveQueueRequest { ticket: ticket };
     "/desk/note" => SetTicketNoteRequest { ticket: ticket, note: note };
@@ -78,38 +78,38 @@ fn desk() -> axum::response::Response {
 }
 
 /// Returns the window of the officer's workstation, or an error if it has none.
-pub fn here(signed: &Signed, _: &impl Sized) -> Shown<String> {
+pub fn own_window(signed: &SignedIn, _: &impl Sized) -> PageResult<String> {
     match signed.window() {
         "" => {
-            let words = signed.l.t("Этот компьютер не стоит у окна", "This computer stands at no window");
-            Err(Trouble::new(signed.l, words))
+            let message = signed.l.t("Этот компьютер не стоит у окна", "This computer stands at no window");
+            Err(PageError::new(signed.l, message))
         }
         window => Ok(window.to_owned()),
     }
 }
 
-fn ticket(_: &Signed, act: &Act) -> Shown<Option<v1::TicketRef>> {
+fn ticket(_: &SignedIn, act: &CommandForm) -> PageResult<Option<v1::TicketRef>> {
     Ok(reference(&act.ticket))
 }
 
-fn minutes(_: &Signed, act: &Act) -> Shown<u32> {
+fn minutes(_: &SignedIn, act: &CommandForm) -> PageResult<u32> {
     Ok(act.minutes)
 }
 
-fn chosen(_: &Signed, act: &Act) -> Shown<String> {
+fn chosen(_: &SignedIn, act: &CommandForm) -> PageResult<String> {
     Ok(act.window.clone())
 }
 
-fn note(_: &Signed, act: &Act) -> Shown<String> {
+fn note(_: &SignedIn, act: &CommandForm) -> PageResult<String> {
     Ok(act.note.clone())
 }
 
-fn no_show(_: &Signed, _: &Act) -> Shown<i32> {
+fn no_show(_: &SignedIn, _: &CommandForm) -> PageResult<i32> {
     Ok(VisitOutcome::NoShow.into())
 }
 
 /// Returns the page that handles a visit purpose: its path, and the button label in Russian and English.
-pub fn work(purpose: VisitPurpose) -> (&'static str, &'static str, &'static str) {
+pub fn work_page(purpose: VisitPurpose) -> (&'static str, &'static str, &'static str) {
     match purpose {
         VisitPurpose::CollectResult => ("/handing-out", "К выдаче", "Hand out"),
         VisitPurpose::AskStatus => ("/cases", "К делам", "Cases"),
@@ -117,47 +117,47 @@ pub fn work(purpose: VisitPurpose) -> (&'static str, &'static str, &'static str)
     }
 }
 
-async fn begin(signed: Signed, Form(act): Form<Act>) -> Shown {
+async fn begin(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult {
     let request = v1::BeginServiceRequest {
         meta: forms::meta(&act.request, 0),
         office: signed.office()?.code.clone(),
         ticket: reference(&act.ticket),
-        window: here(&signed, &act)?,
+        window: own_window(&signed, &act)?,
     };
     let ticket = signed.call(request).await?.ticket.unwrap_or_default();
-    Ok(Redirect::to(work(ticket.purpose()).0).into_response())
+    Ok(Redirect::to(work_page(ticket.purpose()).0).into_response())
 }
 
 /// Finishes a visit. If a reception is half done it asks for confirmation first, so that a key pressed too
 /// early does not send the visitor away.
-async fn finish(signed: Signed, Form(act): Form<Act>) -> Shown {
+async fn finish(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult {
     if act.sure.is_empty() {
         let reception = Reception::open(signed.clone(), act.ticket.clone()).await?;
         if reception.fields.has("service") && !people::name(&reception.fields).is_empty() {
-            return Ok(Redirect::to(&address("/desk/unfinished", &[("of", &act.ticket)])).into_response());
+            return Ok(Redirect::to(&url_with("/desk/unfinished", &[("of", &act.ticket)])).into_response());
         }
     }
     let request = v1::FinishServiceRequest {
         meta: forms::meta(&act.request, 0),
         office: signed.office()?.code.clone(),
         ticket: reference(&act.ticket),
-        window: here(&signed, &act)?,
+        window: own_window(&signed, &act)?,
         outcome: VisitOutcome::Served.into(),
     };
     signed.call(request).await?;
     Ok(desk())
 }
 
-async fn call_number(signed: Signed, Form(act): Form<Act>) -> Shown {
+async fn call_number(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult {
     let (l, office) = (signed.l, signed.office()?.code.clone());
     let ticket = if act.ticket.is_empty() {
         let all = tickets(&signed, &office, &[TicketState::Waiting, TicketState::PutOff]).await?;
-        let wrong = |words| Trouble::new(l, "").at("number", words);
+        let invalid = |message| PageError::new(l, "").with_field("number", message);
         match okno_client::tickets::find(&all, &act.number)[..] {
             [ticket] => name(ticket),
-            [] => return Err(wrong(l.t("Такой талон сейчас не ждёт", "No such ticket waits now"))),
+            [] => return Err(invalid(l.t("Такой талон сейчас не ждёт", "No such ticket waits now"))),
             _ => {
-                return Err(wrong(
+                return Err(invalid(
                     l.t("Таких несколько: введите с буквой", "There are several: type the letter too"),
                 ));
             }
@@ -166,13 +166,13 @@ async fn call_number(signed: Signed, Form(act): Form<Act>) -> Shown {
         act.ticket.clone()
     };
     let meta = forms::meta(&act.request, 0);
-    let window = here(&signed, &act)?;
+    let window = own_window(&signed, &act)?;
     signed.call(v1::CallNumberRequest { meta, office, ticket: reference(&ticket), window }).await?;
     Ok(desk())
 }
 
 /// Redirects a ticket to the chosen window, or to another service if no window was chosen.
-async fn redirect(signed: Signed, Form(act): Form<Act>) -> Shown {
+async fn redirect(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult {
     let to = match act.window.as_str() {
         "" => To::ToService(services::chosen(&signed, &act.service, &act.q).await?),
         window => To::ToWindow(window.to_owned()),
@@ -181,7 +181,7 @@ async fn redirect(signed: Signed, Form(act): Form<Act>) -> Shown {
         meta: forms::meta(&act.request, 0),
         office: signed.office()?.code.clone(),
         ticket: reference(&act.ticket),
-        window: here(&signed, &act)?,
+        window: own_window(&signed, &act)?,
         to: Some(to),
     };
     signed.call(request).await?;
@@ -189,9 +189,9 @@ async fn redirect(signed: Signed, Form(act): Form<Act>) -> Shown {
 }
 
 /// Ends the day of the whole office.
-async fn end(signed: Signed, Form(act): Form<Act>) -> Shown {
+async fn end(signed: SignedIn, Form(act): Form<CommandForm>) -> PageResult {
     let office = signed.office()?.code.clone();
     let ended = signed.call(v1::CloseDayRequest { meta: forms::meta(&act.request, 0), office }).await?;
     let booked = ended.hindered_bookings().to_string();
-    Ok(Redirect::to(&address("/desk", &[("ended", "true"), ("booked", &booked)])).into_response())
+    Ok(Redirect::to(&url_with("/desk", &[("ended", "true"), ("booked", &booked)])).into_response())
 }

@@ -16,16 +16,16 @@ mod ticket;
 
 pub use strip::strip;
 
-use super::{address, lists::every, names};
+use super::{lists::every, names, url_with};
 use crate::{
-    error::Shown,
+    error::PageResult,
     server::App,
     ui::{
         Language, labels, page,
-        parts::{act, note, nothing},
+        parts::{action_form, empty_message, note},
         time,
     },
-    visit::{Signed, Visit},
+    visit::{SignedIn, Visit},
 };
 use axum::{
     Router,
@@ -40,14 +40,14 @@ use std::sync::Arc;
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/desk", get(show))
-        .route("/desk/tickets", get(part))
+        .route("/desk/tickets", get(fragment))
         .route("/desk/services", get(services::list))
         .route("/desk/ticket", get(ticket::show))
         .route("/desk/new", get(ticket::new).post(ticket::take))
         .route("/desk/unfinished", get(ticket::unfinished))
         .route("/desk/bookings", get(bookings::show))
         .route("/desk/book", get(bookings::choose).post(bookings::book))
-        .route("/desk/came", post(bookings::came))
+        .route("/desk/came", post(bookings::check_in))
         .route("/desk/unbook", post(bookings::cancel))
         .merge(commands::routes())
 }
@@ -64,13 +64,13 @@ pub fn reference(name: &str) -> Option<v1::TicketRef> {
 
 /// Fetches all of an office's tickets in the given states, or in any state if `states` is empty. An office
 /// has a few hundred.
-async fn tickets(signed: &Signed, office: &str, states: &[TicketState]) -> Shown<Vec<v1::Ticket>> {
+async fn tickets(signed: &SignedIn, office: &str, states: &[TicketState]) -> PageResult<Vec<v1::Ticket>> {
     let states = || states.iter().map(|state| (*state).into()).collect();
     Ok(every!(signed.call, ListTicketsRequest { office: office.to_owned(), states: states() }, tickets))
 }
 
 /// Wraps content in a desk page with tabs to the other desk pages.
-fn frame(signed: &Signed, title: &str, content: Markup) -> Markup {
+fn frame(signed: &SignedIn, title: &str, content: Markup) -> Markup {
     let l = signed.l;
     let pages = [
         ("/desk", l.t("Очередь", "Queue")),
@@ -90,32 +90,32 @@ fn frame(signed: &Signed, title: &str, content: Markup) -> Markup {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Ask {
+struct DeskQuery {
     /// True if the head has just ended the office's day.
     ended: bool,
     /// The number of visits booked for the rest of the ended day.
     booked: u64,
 }
 
-async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(&["officer", "head"])?;
+async fn show(signed: SignedIn, Query(query): Query<DeskQuery>) -> PageResult<Markup> {
+    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let office = signed.office()?;
     let settings = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
-    let of = Of {
+    let params = ListParams {
         office: office.code.clone(),
         offset: office.utc_offset_minutes,
         window: !signed.window().is_empty(),
         norm: signed.call(settings).await?.settings.unwrap_or_default().norm_minutes(),
     };
-    let again = format!("/desk/tickets?{}", serde_urlencoded::to_string(&of).unwrap_or_default());
+    let refresh_url = format!("/desk/tickets?{}", serde_urlencoded::to_string(&params).unwrap_or_default());
     let content = html! {
-        @if ask.ended { (note(l, true, l.t("День закончен, талоны больше не выдаются.", "The day has ended; there are no more tickets."))) }
-        @if ask.booked > 0 {
-            p { a href="/desk/bookings" { (l.t("На остаток дня записаны, предупредите их: ", "Booked for the rest of the day, warn them: ")) (ask.booked) } }
+        @if query.ended { (note(l, true, l.t("День закончен, талоны больше не выдаются.", "The day has ended; there are no more tickets."))) }
+        @if query.booked > 0 {
+            p { a href="/desk/bookings" { (l.t("На остаток дня записаны, предупредите их: ", "Booked for the rest of the day, warn them: ")) (query.booked) } }
         }
-        div #tickets data-refresh=(again) { (lists(&signed.visit, &of).await?) }
-        @if signed.is("head") && !ask.ended { (end(l)) }
+        div #tickets data-refresh=(refresh_url) { (lists(&signed.visit, &params).await?) }
+        @if signed.is("head") && !query.ended { (end(l)) }
     };
     Ok(frame(&signed, &format!("{} · {}", l.t("Очередь", "Queue"), office.name), content))
 }
@@ -127,14 +127,14 @@ fn end(l: Language) -> Markup {
             summary { (l.t("Закончить день раньше", "End the day early")) }
             p { (l.t("Талоны всех, кто ещё ждёт, закроются, а новых сегодня не будет. Вернуть это нельзя.", "The tickets of all who wait are closed, and there are no new ones today. This cannot be undone.")) }
             p { a href="/desk/bookings" { (l.t("Кто записан на остаток дня", "Who has booked for the rest of the day")) } }
-            (act("/desk/end", l.t("Закончить день для всего офиса", "End the day for the whole office"), "", "danger", html! {}))
+            (action_form("/desk/end", l.t("Закончить день для всего офиса", "End the day for the whole office"), "", "danger", html! {}))
         }
     }
 }
 
 /// The parameters of the ticket lists: the office, and the settings that affect their display.
 #[derive(Debug, Serialize, Deserialize)]
-struct Of {
+struct ListParams {
     office: String,
     /// The office's UTC offset, in minutes.
     offset: i32,
@@ -145,15 +145,18 @@ struct Of {
 }
 
 /// Renders only the ticket lists, which the page fetches whenever the queue changes.
-async fn part(visit: Visit, Query(of): Query<Of>) -> Shown<Markup> {
-    lists(&visit, &of).await
+async fn fragment(visit: Visit, Query(params): Query<ListParams>) -> PageResult<Markup> {
+    lists(&visit, &params).await
 }
 
-async fn lists(visit: &Visit, of: &Of) -> Shown<Markup> {
+async fn lists(visit: &Visit, params: &ListParams) -> PageResult<Markup> {
     let l = visit.l;
     let states = || vec![TicketState::Waiting.into(), TicketState::PutOff.into()];
-    let mut all =
-        every!(visit.background, ListTicketsRequest { office: of.office.clone(), states: states() }, tickets);
+    let mut all = every!(
+        visit.background,
+        ListTicketsRequest { office: params.office.clone(), states: states() },
+        tickets
+    );
     all.sort_by_key(|ticket| time::millis(ticket.waits_from.as_ref()));
     let (waiting, put_off): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|ticket| ticket.state() == TicketState::Waiting);
@@ -161,20 +164,20 @@ async fn lists(visit: &Visit, of: &Of) -> Shown<Markup> {
     Ok(html! {
         section {
             h2 { (l.t("Ждут", "Waiting")) " " span.count { (waiting.len()) } }
-            (table(l, &waiting, of, &services))
+            (table(l, &waiting, params, &services))
         }
         @if !put_off.is_empty() {
             section {
                 h2 { (l.t("Отложены", "Put off")) " " span.count { (put_off.len()) } }
-                (table(l, &put_off, of, &services))
+                (table(l, &put_off, params, &services))
             }
         }
     })
 }
 
-fn table(l: Language, tickets: &[v1::Ticket], of: &Of, services: &names::Names) -> Markup {
+fn table(l: Language, tickets: &[v1::Ticket], params: &ListParams, services: &names::Names) -> Markup {
     if tickets.is_empty() {
-        return nothing(l.t("Никого нет", "Nobody"));
+        return empty_message(l.t("Никого нет", "Nobody"));
     }
     html! {
         table.queue {
@@ -182,30 +185,30 @@ fn table(l: Language, tickets: &[v1::Ticket], of: &Of, services: &names::Names) 
                 th { (l.t("Талон", "Ticket")) } th { (l.t("Зачем", "Purpose")) } th { (l.t("Ждёт", "Waits")) }
                 th { (l.t("Заметка", "Note")) } th { span.unseen { (l.t("Действия", "Actions")) } }
             } }
-            tbody { @for ticket in tickets { (row(l, ticket, of, services)) } }
+            tbody { @for ticket in tickets { (row(l, ticket, params, services)) } }
         }
     }
 }
 
-fn row(l: Language, ticket: &v1::Ticket, of: &Of, services: &names::Names) -> Markup {
+fn row(l: Language, ticket: &v1::Ticket, params: &ListParams, services: &names::Names) -> Markup {
     let field = html! { input type="hidden" name="ticket" value=(name(ticket)); };
     html! {
         tr id=(ticket.number) {
             th scope="row" {
-                a href=(address("/desk/ticket", &[("of", &name(ticket))])) { (ticket.number) }
+                a href=(url_with("/desk/ticket", &[("of", &name(ticket))])) { (ticket.number) }
                 @if ticket.priority { " " span.tag { (l.t("льгота", "priority")) } }
                 @if !ticket.bound_window.is_empty() { " " span.tag { (l.t("к окну", "to window")) " " (ticket.bound_window) } }
             }
             td { @if ticket.service.is_empty() { (labels::purpose(l, ticket.purpose())) } @else { (names::named(services, &ticket.service)) } }
             td {
                 @match ticket.back_at {
-                    Some(_) => { (l.t("вернётся в", "back at")) " " (time::clock(ticket.back_at.as_ref(), of.offset)) }
-                    None => (time::running_within(ticket.waits_from.as_ref(), of.norm, l.t("дольше нормы", "beyond the norm"))),
+                    Some(_) => { (l.t("вернётся в", "back at")) " " (time::clock(ticket.back_at.as_ref(), params.offset)) }
+                    None => (time::running_within(ticket.waits_from.as_ref(), params.norm, l.t("дольше нормы", "beyond the norm"))),
                 }
             }
             td { (ticket.note) }
             td.actions {
-                @if of.window { (act("/desk/call-number", l.t("Вызвать", "Call"), "", "small", field)) }
+                @if params.window { (action_form("/desk/call-number", l.t("Вызвать", "Call"), "", "small", field)) }
             }
         }
     }

@@ -2,10 +2,10 @@
 //! chosen service.
 
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     screens::reception::{search::search, service},
-    ui::{Language, parts::nothing},
-    visit::Signed,
+    ui::{Language, parts::empty_message},
+    visit::SignedIn,
 };
 use axum::extract::Query;
 use maud::{Markup, html};
@@ -13,7 +13,7 @@ use okno_client::v1;
 use serde::Deserialize;
 
 /// The maximum number of suggestions. Nobody reads more while a visitor is waiting.
-const SHOWN_MAX: usize = 6;
+const SUGGESTIONS_MAX: usize = 6;
 
 /// Renders the search field and the container for its results. `id` must be unique on the page. If `focus` is
 /// set, the field receives the initial focus.
@@ -34,22 +34,22 @@ pub fn field(l: Language, id: &str, label: &str, focus: bool) -> Markup {
 
 #[derive(Deserialize, Default)]
 #[serde(default)]
-pub struct Ask {
+pub struct SearchQuery {
     q: String,
 }
 
 /// `GET /desk/services?q=…`: renders the result buttons while the officer types.
-pub async fn list(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(&["officer", "head"])?;
+pub async fn list(signed: SignedIn, Query(query): Query<SearchQuery>) -> PageResult<Markup> {
+    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
-    if ask.q.trim().is_empty() {
+    if query.q.trim().is_empty() {
         return Ok(html! {});
     }
     let all = service::services(&signed).await?;
-    let found = search(&all, &ask.q);
+    let found = search(&all, &query.q);
     Ok(html! {
-        @if found.is_empty() { (nothing(l.t("Такой услуги нет", "There is no such service"))) }
-        @for service in found.iter().take(SHOWN_MAX) { (button(l, service)) }
+        @if found.is_empty() { (empty_message(l.t("Такой услуги нет", "There is no such service"))) }
+        @for service in found.iter().take(SUGGESTIONS_MAX) { (button(l, service)) }
     })
 }
 
@@ -59,7 +59,7 @@ pub fn button(l: Language, service: &v1::Service) -> Markup {
 
 /// Returns the code of the service whose button was pressed, or else of the only service that matches the
 /// typed text.
-pub async fn chosen(signed: &Signed, pressed: &str, typed: &str) -> Shown<String> {
+pub async fn chosen(signed: &SignedIn, pressed: &str, typed: &str) -> PageResult<String> {
     if !pressed.is_empty() {
         return Ok(pressed.to_owned());
     }
@@ -68,8 +68,8 @@ pub async fn chosen(signed: &Signed, pressed: &str, typed: &str) -> Shown<String
     match search(&all, typed)[..] {
         [only] => Ok(only.code.clone()),
         _ => {
-            let words = l.t("Выберите услугу из списка", "Choose a service from the list");
-            Err(Trouble::new(l, "").at("q", words))
+            let message = l.t("Выберите услугу из списка", "Choose a service from the list");
+            Err(PageError::new(l, "").with_field("q", message))
         }
     }
 }

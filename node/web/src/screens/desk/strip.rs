@@ -4,15 +4,15 @@
 //! Each key has a single meaning, so that pressing it twice never triggers the next action: F2 calls, F4
 //! calls again, F6 records a no-show, F8 begins service and opens the work page, and F10 finishes.
 
-use super::{commands::work, name, services};
+use super::{commands::work_page, name, services};
 use crate::{
-    hall::Picture,
+    hall::QueueSnapshot,
     ui::{
         Language, labels,
-        parts::{Field, act, choice, field},
+        parts::{Field, action_form, choice, field},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use maud::{Markup, html};
 use okno_client::v1::{self, DeskState, TicketState};
@@ -20,14 +20,14 @@ use okno_client::v1::{self, DeskState, TicketState};
 /// The time within which documents must be accepted under the centres' regulations, in minutes.
 const SERVICE_NORM: u32 = 15;
 /// The number of minutes after which a called visitor is flagged as unlikely to come.
-const COMING_NORM: u32 = 2;
+const ARRIVAL_NORM: u32 = 2;
 const MINUTES: [(&str, &str); 5] = [("5", "5"), ("10", "10"), ("15", "15"), ("30", "30"), ("60", "60")];
 
 /// Renders the queue strip for an officer from a snapshot of the office's queue.
-pub fn strip(signed: &Signed, office: &v1::Office, picture: &Picture) -> Markup {
+pub fn strip(signed: &SignedIn, office: &v1::Office, snapshot: &QueueSnapshot) -> Markup {
     let l = signed.l;
     let window = signed.window();
-    let Picture { desks, windows, waiting } = picture;
+    let QueueSnapshot { desks, windows, waiting } = snapshot;
     let own = desks.iter().find(|desk| desk.window == window);
     let place = windows.iter().find(|one| one.number == window);
     let ours = place.map(|place| waiting.iter().filter(|ticket| may_call(place, ticket)).count());
@@ -62,12 +62,12 @@ fn may_call(window: &v1::Window, ticket: &v1::Ticket) -> bool {
 }
 
 /// Renders a drop-down menu for rarely used actions.
-fn more(words: &str, content: Markup) -> Markup {
-    html! { details.menu name="strip" { summary { (words) } div { (content) } } }
+fn more(label: &str, content: Markup) -> Markup {
+    html! { details.menu name="strip" { summary { (label) } div { (content) } } }
 }
 
 fn at_window(l: Language, desk: &v1::Desk, others: &[&str], offset: i32) -> Markup {
-    let open = |words| act("/desk/open", words, "F8", "", html! {});
+    let open = |words| action_form("/desk/open", words, "F8", "", html! {});
     if let Some(ticket) = &desk.ticket {
         return if ticket.state() == TicketState::Called {
             called(l, ticket, others)
@@ -90,19 +90,19 @@ fn at_window(l: Language, desk: &v1::Desk, others: &[&str], offset: i32) -> Mark
         },
         DeskState::Open => html! {
             p.now { (l.t("Свободно", "Free")) }
-            (act("/desk/call-next", l.t("Вызвать следующего", "Call next"), "F2", "", html! {}))
+            (action_form("/desk/call-next", l.t("Вызвать следующего", "Call next"), "F2", "", html! {}))
             (more(l.t("Ещё", "More"), html! {
-                (act("/desk/call-number", l.t("Вызвать", "Call"), "", "small", field(Field {
+                (action_form("/desk/call-number", l.t("Вызвать", "Call"), "", "small", field(Field {
                     name: "number", id: "strip-number", label: l.t("Номер талона", "Ticket"), ..Field::default()
                 })))
-                (act("/desk/break", l.t("Начать", "Begin"), "", "small", choice("minutes", l.t("Перерыв, минут", "Break, minutes"), "15", MINUTES)))
-                (act("/desk/close", l.t("Закрыть окно", "Close the window"), "", "small", html! {}))
+                (action_form("/desk/break", l.t("Начать", "Begin"), "", "small", choice("minutes", l.t("Перерыв, минут", "Break, minutes"), "15", MINUTES)))
+                (action_form("/desk/close", l.t("Закрыть окно", "Close the window"), "", "small", html! {}))
             }))
         },
     }
 }
 
-fn of(ticket: &v1::Ticket) -> Markup {
+fn ticket_field(ticket: &v1::Ticket) -> Markup {
     html! { input type="hidden" name="ticket" value=(name(ticket)); }
 }
 
@@ -118,19 +118,20 @@ fn visitor(l: Language, ticket: &v1::Ticket, state: &str, running: Markup) -> Ma
 }
 
 fn called(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
-    let since = time::running_within(ticket.called_at.as_ref(), COMING_NORM, l.t("не идёт", "does not come"));
+    let since =
+        time::running_within(ticket.called_at.as_ref(), ARRIVAL_NORM, l.t("не идёт", "does not come"));
     let running = html! {
         (l.t("вызван", "called")) @if ticket.calls > 1 { " " (ticket.calls) (l.t(" раза", " times")) } " " (since)
     };
     html! {
         (visitor(l, ticket, "called", running))
-        (act("/desk/begin", l.t("Начать приём", "Begin"), "F8", "", of(ticket)))
-        (act("/desk/call-again", l.t("Вызвать ещё раз", "Call again"), "F4", "small", of(ticket)))
-        (act("/desk/no-show", l.t("Не пришёл", "Did not come"), "F6", "small", of(ticket)))
+        (action_form("/desk/begin", l.t("Начать приём", "Begin"), "F8", "", ticket_field(ticket)))
+        (action_form("/desk/call-again", l.t("Вызвать ещё раз", "Call again"), "F4", "small", ticket_field(ticket)))
+        (action_form("/desk/no-show", l.t("Не пришёл", "Did not come"), "F6", "small", ticket_field(ticket)))
         (more(l.t("Ещё", "More"), html! {
-            (act("/desk/put-off", l.t("Отложить", "Put off"), "", "small", html! { (of(ticket)) (choice("minutes", l.t("На сколько минут", "For minutes"), "10", MINUTES)) }))
-            (act("/desk/return", l.t("Вернуть в очередь", "Back to the queue"), "", "small", of(ticket)))
-            (send_on(l, ticket, others))
+            (action_form("/desk/put-off", l.t("Отложить", "Put off"), "", "small", html! { (ticket_field(ticket)) (choice("minutes", l.t("На сколько минут", "For minutes"), "10", MINUTES)) }))
+            (action_form("/desk/return", l.t("Вернуть в очередь", "Back to the queue"), "", "small", ticket_field(ticket)))
+            (redirect_forms(l, ticket, others))
         }))
     }
 }
@@ -138,24 +139,24 @@ fn called(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
 fn in_service(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
     let since =
         time::running_within(ticket.begun_at.as_ref(), SERVICE_NORM, l.t("дольше нормы", "beyond the norm"));
-    let (place, russian, english) = work(ticket.purpose());
+    let (place, russian, english) = work_page(ticket.purpose());
     html! {
         (visitor(l, ticket, "in-service", html! { (l.t("на приёме", "in service")) " " (since) }))
         a.button href=(place) data-key="F8" { (l.t(russian, english)) " " kbd { "F8" } }
-        (act("/desk/finish", l.t("Завершить", "Finish"), "F10", "small", of(ticket)))
-        (more(l.t("Передать", "Send on"), send_on(l, ticket, others)))
+        (action_form("/desk/finish", l.t("Завершить", "Finish"), "F10", "small", ticket_field(ticket)))
+        (more(l.t("Передать", "Send on"), redirect_forms(l, ticket, others)))
     }
 }
 
 /// Renders the forms that redirect a ticket to another window or another service.
-fn send_on(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
+fn redirect_forms(l: Language, ticket: &v1::Ticket, others: &[&str]) -> Markup {
     let windows = others.iter().map(|window| (*window, *window));
     html! {
         @if !others.is_empty() {
-            (act("/desk/redirect", l.t("Передать", "Send on"), "", "small", html! { (of(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
+            (action_form("/desk/redirect", l.t("Передать", "Send on"), "", "small", html! { (ticket_field(ticket)) (choice("window", l.t("В окно", "To window"), "", windows)) }))
         }
         form.service method="post" action="/desk/redirect" {
-            (crate::ui::parts::request()) (of(ticket))
+            (crate::ui::parts::request()) (ticket_field(ticket))
             (services::field(l, "strip-service", l.t("На другую услугу", "For another service"), false))
         }
     }

@@ -1,16 +1,16 @@
 //! The page of a single ticket with its actions, and issuing a ticket to a visitor who did not use the kiosk.
 
-use super::{commands::here, frame, name, reference, services, tickets};
+use super::{commands::own_window, frame, name, reference, services, tickets};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
-    screens::{address, names},
+    screens::{names, url_with},
     ui::{
         Language, counted, labels,
-        parts::{Field, act, field, note, request},
+        parts::{Field, action_form, field, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form,
@@ -23,7 +23,7 @@ use serde::Deserialize;
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub struct Ask {
+pub struct TicketQuery {
     /// The ticket's day and number, e.g. `2026-12-22:А015`.
     of: String,
     /// The number of people ahead in the queue. It is set only if the ticket was just issued.
@@ -31,23 +31,23 @@ pub struct Ask {
 }
 
 /// `GET /desk/ticket?of=2026-12-22:А015`: shows one ticket.
-pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(&["officer", "head"])?;
+pub async fn show(signed: SignedIn, Query(query): Query<TicketQuery>) -> PageResult<Markup> {
+    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let office = signed.office()?;
     let all = tickets(&signed, &office.code, &[]).await?;
-    let Some(ticket) = all.iter().find(|ticket| name(ticket) == ask.of) else {
-        return Err(Trouble::new(l, l.t("Такого талона сегодня нет", "There is no such ticket today")));
+    let Some(ticket) = all.iter().find(|ticket| name(ticket) == query.of) else {
+        return Err(PageError::new(l, l.t("Такого талона сегодня нет", "There is no such ticket today")));
     };
     let waits = matches!(ticket.state(), TicketState::Waiting | TicketState::PutOff);
     let title = format!("{} {}", l.t("Талон", "Ticket"), ticket.number);
     let content = html! {
-        @if let Some(ahead) = ask.ahead { (note(l, true, &given(l, ticket, ahead))) }
+        @if let Some(ahead) = query.ahead { (note(l, true, &issued_message(l, ticket, ahead))) }
         div.columns {
             section.panel {
                 (facts(&signed, ticket, office.utc_offset_minutes).await?)
                 @if waits && !signed.window().is_empty() {
-                    div.onward { (act("/desk/call-number", l.t("Вызвать к себе", "Call to my window"), "", "", of(ticket))) }
+                    div.onward { (action_form("/desk/call-number", l.t("Вызвать к себе", "Call to my window"), "", "", of(ticket))) }
                 }
             }
             @if waits { (changes(&signed, ticket).await?) }
@@ -61,7 +61,7 @@ fn of(ticket: &v1::Ticket) -> Markup {
 }
 
 /// Returns the message that the officer passes on to the visitor for a newly issued ticket.
-fn given(l: Language, ticket: &v1::Ticket, ahead: u32) -> String {
+fn issued_message(l: Language, ticket: &v1::Ticket, ahead: u32) -> String {
     let number = &ticket.number;
     match (l, ahead) {
         (Language::English, _) => {
@@ -75,7 +75,7 @@ fn given(l: Language, ticket: &v1::Ticket, ahead: u32) -> String {
     }
 }
 
-async fn facts(signed: &Signed, ticket: &v1::Ticket, offset: i32) -> Shown<Markup> {
+async fn facts(signed: &SignedIn, ticket: &v1::Ticket, offset: i32) -> PageResult<Markup> {
     let l = signed.l;
     let services = names::services(&signed.visit).await?;
     let times = |count: u32| counted(count.into(), ["раз", "раза", "раз"]);
@@ -97,7 +97,7 @@ async fn facts(signed: &Signed, ticket: &v1::Ticket, offset: i32) -> Shown<Marku
 }
 
 /// Renders the forms that change a waiting ticket: its note, its window, or closing it.
-async fn changes(signed: &Signed, ticket: &v1::Ticket) -> Shown<Markup> {
+async fn changes(signed: &SignedIn, ticket: &v1::Ticket) -> PageResult<Markup> {
     let l = signed.l;
     let request = v1::ListDesksRequest { office: signed.office()?.code.clone(), ..Default::default() };
     let desks = signed.call(request).await?.desks;
@@ -105,14 +105,14 @@ async fn changes(signed: &Signed, ticket: &v1::Ticket) -> Shown<Markup> {
         desks.iter().filter(|desk| desk.state() != DeskState::Closed || desk.window == ticket.bound_window);
     Ok(html! {
         section.panel {
-            (act("/desk/note", l.t("Сохранить заметку", "Save the note"), "", "small", html! {
+            (action_form("/desk/note", l.t("Сохранить заметку", "Save the note"), "", "small", html! {
                 (of(ticket))
                 (field(Field {
                     name: "note", label: l.t("Заметка для коллег", "Note for colleagues"), value: &ticket.note,
                     hint: l.t("Например: с коляской. Без имён", "Such as: with a pram. No names"), ..Field::default()
                 }))
             }))
-            (act("/desk/bind", l.t("Сохранить", "Save"), "", "small", html! {
+            (action_form("/desk/bind", l.t("Сохранить", "Save"), "", "small", html! {
                 (of(ticket))
                 label for="bound" { (l.t("Кто вызовет", "Who calls")) }
                 select.field #bound name="window" {
@@ -125,7 +125,7 @@ async fn changes(signed: &Signed, ticket: &v1::Ticket) -> Shown<Markup> {
             details {
                 summary { (l.t("Посетитель ушёл", "The visitor has left")) }
                 p { (l.t("Талон закроется, вызвать по нему будет нельзя.", "The ticket is closed and cannot be called any more.")) }
-                (act("/desk/leave", l.t("Закрыть талон", "Close the ticket"), "", "danger", of(ticket)))
+                (action_form("/desk/leave", l.t("Закрыть талон", "Close the ticket"), "", "danger", of(ticket)))
             }
         }
     })
@@ -141,16 +141,17 @@ fn category(l: Language, code: &str) -> &str {
         "large-families" => l.t("Многодетная семья", "Large family"),
         "pregnant" => l.t("Беременная", "Pregnant"),
         "infants" => l.t("С маленьким ребёнком", "With a small child"),
-        words => words,
+        text => text,
     }
 }
 
 /// The visit purposes that need no service to be chosen.
-const OTHERS: [VisitPurpose; 3] = [VisitPurpose::CollectResult, VisitPurpose::AskStatus, VisitPurpose::Other];
+const OTHER_PURPOSES: [VisitPurpose; 3] =
+    [VisitPurpose::CollectResult, VisitPurpose::AskStatus, VisitPurpose::Other];
 
 /// `GET /desk/new`: the form that issues a ticket to a visitor who did not use the kiosk.
-pub async fn new(signed: Signed) -> Shown<Markup> {
-    signed.needs(&["officer", "head"])?;
+pub async fn new(signed: SignedIn) -> PageResult<Markup> {
+    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let office = signed.office()?;
     let of = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
@@ -179,7 +180,7 @@ pub async fn new(signed: Signed) -> Shown<Markup> {
             fieldset {
                 legend { (l.t("Или другая цель", "Or another purpose")) }
                 div.buttons {
-                    @for purpose in OTHERS {
+                    @for purpose in OTHER_PURPOSES {
                         button.small name="purpose" value=(i32::from(purpose)) { (labels::purpose(l, purpose)) }
                     }
                 }
@@ -191,7 +192,7 @@ pub async fn new(signed: Signed) -> Shown<Markup> {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub struct Take {
+pub struct IssueForm {
     request: String,
     purpose: i32,
     service: String,
@@ -200,7 +201,7 @@ pub struct Take {
     call: String,
 }
 
-pub async fn take(signed: Signed, Form(take): Form<Take>) -> Shown {
+pub async fn take(signed: SignedIn, Form(take): Form<IssueForm>) -> PageResult {
     let (purpose, service) = match take.purpose {
         0 => (VisitPurpose::Apply.into(), services::chosen(&signed, &take.service, &take.q).await?),
         purpose => (purpose, String::new()),
@@ -220,32 +221,32 @@ pub async fn take(signed: Signed, Form(take): Form<Take>) -> Shown {
             meta: forms::meta(&take.request, 1),
             office,
             ticket: reference(&name(&ticket)),
-            window: here(&signed, &())?,
+            window: own_window(&signed, &())?,
         };
         // If the call fails because the window is busy, the ticket is still issued, and its page shows that.
         if signed.call(call).await.is_ok() {
             return Ok(Redirect::to("/desk").into_response());
         }
     }
-    Ok(shown(&ticket, taken.ahead))
+    Ok(redirect_to_ticket(&ticket, taken.ahead))
 }
 
 /// Redirects to the page of a ticket that was just issued.
-pub fn shown(ticket: &v1::Ticket, ahead: u32) -> Response {
-    Redirect::to(&address("/desk/ticket", &[("of", &name(ticket)), ("ahead", &ahead.to_string())]))
+pub fn redirect_to_ticket(ticket: &v1::Ticket, ahead: u32) -> Response {
+    Redirect::to(&url_with("/desk/ticket", &[("of", &name(ticket)), ("ahead", &ahead.to_string())]))
         .into_response()
 }
 
 /// `GET /desk/unfinished?of=…`: asks for confirmation before finishing a visit whose reception is half done.
-pub async fn unfinished(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
+pub async fn unfinished(signed: SignedIn, Query(query): Query<TicketQuery>) -> PageResult<Markup> {
     let l = signed.l;
     let content = html! {
         section.panel {
             p { (l.t("Документы этого посетителя начали принимать, но не приняли. Расписки ещё нет.", "The documents of this visitor are not taken in yet. There is no receipt.")) }
             div.onward {
                 a.button href="/reception" autofocus { (l.t("Вернуться к приёму", "Go on with the reception")) }
-                (act("/desk/finish", l.t("Всё равно завершить", "Finish all the same"), "", "second", html! {
-                    input type="hidden" name="ticket" value=(ask.of);
+                (action_form("/desk/finish", l.t("Всё равно завершить", "Finish all the same"), "", "second", html! {
+                    input type="hidden" name="ticket" value=(query.of);
                     input type="hidden" name="sure" value="1";
                 }))
             }

@@ -1,9 +1,9 @@
 //! Serves files to the browser, either whole as downloads or page by page as images.
 
-use super::plain;
+use super::sanitize_name;
 use crate::{
-    error::{Shown, Trouble},
-    visit::Signed,
+    error::{PageError, PageResult},
+    visit::SignedIn,
 };
 use axum::{
     body::{Body, Bytes},
@@ -20,30 +20,30 @@ use std::{io, time::Duration};
 const RANGE_BYTES: u64 = 512 * 1024;
 /// The deadline for rendering a page image. It is long because browsers do not retry images, and rendering
 /// has low priority on a busy node.
-const DRAWN_WITHIN: Duration = Duration::from_secs(60);
+const RENDER_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub struct Asked {
+pub struct FileQuery {
     name: String,
     turn: u32,
     full: bool,
 }
 
 pub async fn picture(
-    signed: Signed,
+    signed: SignedIn,
     Path((file, page)): Path<(String, u32)>,
-    Query(asked): Query<Asked>,
-) -> Shown {
-    let request = v1::GetPictureRequest { read: None, file, page, turn: asked.turn, full: asked.full };
-    let options = CallOptions { deadline: Some(DRAWN_WITHIN), ..CallOptions::default() };
+    Query(query): Query<FileQuery>,
+) -> PageResult {
+    let request = v1::GetPictureRequest { read: None, file, page, turn: query.turn, full: query.full };
+    let options = CallOptions { deadline: Some(RENDER_TIMEOUT), ..CallOptions::default() };
     let answer =
-        signed.client.call_with(request, options).await.map_err(|error| Trouble::of(signed.l, &error))?;
+        signed.client.call_with(request, options).await.map_err(|error| PageError::of(signed.l, &error))?;
     Ok(([(header::CONTENT_TYPE, "image/jpeg")], answer.response.jpeg).into_response())
 }
 
 /// Fetches up to [`RANGE_BYTES`] of a file, starting at `offset` and stopping before `end`.
-async fn range(signed: &Signed, id: &str, offset: u64, end: u64) -> Result<Bytes, CallError> {
+async fn range(signed: &SignedIn, id: &str, offset: u64, end: u64) -> Result<Bytes, CallError> {
     let length = RANGE_BYTES.min(end - offset);
     let request = v1::GetFileContentRequest { id: id.to_owned(), offset, length, ..Default::default() };
     let (mut content, mut bytes) = (signed.client.file_content(request).await?, Vec::new());
@@ -56,7 +56,7 @@ async fn range(signed: &Signed, id: &str, offset: u64, end: u64) -> Result<Bytes
 /// Parses a `Range` header of the form `bytes=100-` or `bytes=100-199`, which browsers send to resume a
 /// download, into a start and an exclusive end. Any other range yields `None` and the whole file is sent, as
 /// RFC 9110 allows.
-fn wanted(headers: &HeaderMap, size: u64) -> Option<(u64, u64)> {
+fn requested_range(headers: &HeaderMap, size: u64) -> Option<(u64, u64)> {
     let (first, last) = headers.get(header::RANGE)?.to_str().ok()?.strip_prefix("bytes=")?.split_once('-')?;
     let end = if last.is_empty() { size } else { size.min(last.parse::<u64>().ok()?.saturating_add(1)) };
     Some((first.parse().ok()?, end)).filter(|(start, end)| start < end)
@@ -64,18 +64,20 @@ fn wanted(headers: &HeaderMap, size: u64) -> Option<(u64, u64)> {
 
 /// Serves a file as an attachment and never inline, so that uploaded content cannot run as one of our pages.
 pub async fn download(
-    signed: Signed,
+    signed: SignedIn,
     Path(id): Path<String>,
-    Query(asked): Query<Asked>,
-    sent: HeaderMap,
-) -> Shown {
+    Query(query): Query<FileQuery>,
+    request_headers: HeaderMap,
+) -> PageResult {
     let file = signed.call(v1::GetFileRequest { id, ..Default::default() }).await?.file.unwrap_or_default();
-    let part = wanted(&sent, file.size);
+    let part = requested_range(&request_headers, file.size);
     let (start, end) = part.unwrap_or((0, file.size));
     // Fetch the first range before the response starts, while a refusal can still be displayed as an error
     // page.
-    let first = range(&signed, &file.id, start, end).await.map_err(|error| Trouble::of(signed.l, &error))?;
-    let name = Some(plain(&asked.name)).filter(|name| !name.is_empty()).unwrap_or_else(|| file.id.clone());
+    let first =
+        range(&signed, &file.id, start, end).await.map_err(|error| PageError::of(signed.l, &error))?;
+    let name =
+        Some(sanitize_name(&query.name)).filter(|name| !name.is_empty()).unwrap_or_else(|| file.id.clone());
     let name: String = name.bytes().map(|byte| format!("%{byte:02X}")).collect();
     let headers = [
         (header::CONTENT_TYPE, file.media_type),
@@ -88,7 +90,7 @@ pub async fn download(
     ];
     let status = if part.is_some() { StatusCode::PARTIAL_CONTENT } else { StatusCode::OK };
     let part = part.map(|_| [(header::CONTENT_RANGE, format!("bytes {start}-{}/{}", end - 1, file.size))]);
-    let next = move |(signed, id, first, offset): (Signed, String, Option<Bytes>, u64)| async move {
+    let next = move |(signed, id, first, offset): (SignedIn, String, Option<Bytes>, u64)| async move {
         let bytes = match first {
             Some(first) => first,
             None if offset >= end => return Ok(None),

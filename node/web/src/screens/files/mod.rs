@@ -1,8 +1,8 @@
 //! File handling in pages: upload fields, download links and page images (docs/administrator/scans.md).
 //!
 //! To accept files, a screen puts a [`field`] into a form with `enctype="multipart/form-data"`, routes it
-//! with [`receives`] to a path below `/files/` (where the service worker allows more time), and extracts
-//! [`Brought`].
+//! with [`upload_route`] to a path below `/files/` (where the service worker allows more time), and extracts
+//! [`UploadForm`].
 //!
 //! Code map:
 //! - `upload_form`: a form with its files, submitted with or without the script.
@@ -13,9 +13,9 @@ mod download;
 mod pieces;
 mod upload_form;
 
-pub use upload_form::Brought;
+pub use upload_form::UploadForm;
 
-use super::address;
+use super::url_with;
 use crate::{server::App, ui::Language};
 use axum::{
     Router,
@@ -45,8 +45,8 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/files/{id}/pages/{page}", get(download::picture))
 }
 
-/// Builds the POST route for a handler that extracts [`Brought`], with the larger body limit.
-pub fn receives<H: Handler<T, Arc<App>>, T: 'static>(handler: H) -> MethodRouter<Arc<App>> {
+/// Builds the POST route for a handler that extracts [`UploadForm`], with the larger body limit.
+pub fn upload_route<H: Handler<T, Arc<App>>, T: 'static>(handler: H) -> MethodRouter<Arc<App>> {
     post(handler).layer(DefaultBodyLimit::max(FORM_BYTES_MAX))
 }
 
@@ -79,11 +79,11 @@ pub fn button(name: &str, id: &str, words: &str, about: &str, accept: &str, form
 
 /// Returns a file's download URL. Links to it must have the `download` attribute.
 pub fn link(file: &FileRef) -> String {
-    address(&format!("/files/{}", file.id), &[("name", &file.name)])
+    url_with(&format!("/files/{}", file.id), &[("name", &file.name)])
 }
 
 /// Returns the URL of one page of a file, rendered as a JPEG. `turn` is the rotation in degrees.
-pub fn picture(file: &str, page: u32, turn: u32, full: bool) -> String {
+pub fn page_image_url(file: &str, page: u32, turn: u32, full: bool) -> String {
     format!("/files/{file}/pages/{page}?turn={turn}&full={full}")
 }
 
@@ -104,9 +104,9 @@ pub fn size(l: Language, bytes: u64) -> String {
 
 /// Removes directories and control characters from a file name, and truncates its stem to fit the cluster's
 /// limit of 120 characters.
-fn plain(name: &str) -> String {
+fn sanitize_name(name: &str) -> String {
     let name = name.rsplit(['/', '\\']).next().unwrap_or_default().trim();
-    let (stem, ending) =
+    let (stem, extension) =
         name.rfind('.').filter(|at| name.len() - at <= 8).map_or((name, ""), |at| name.split_at(at));
-    stem.chars().take(110).chain(ending.chars()).filter(|letter| !letter.is_control()).collect()
+    stem.chars().take(110).chain(extension.chars()).filter(|letter| !letter.is_control()).collect()
 }

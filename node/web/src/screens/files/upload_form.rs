@@ -2,12 +2,12 @@
 //! `<id>/<name>` for each. Without it, the form contains the files, which are streamed to the cluster in
 //! chunks.
 
-use super::plain;
+use super::sanitize_name;
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     server::App,
-    visit::{Instead, Signed},
+    visit::{AuthRejection, SignedIn},
 };
 use axum::extract::{FromRequest, FromRequestParts, Multipart, Request, multipart::Field};
 use okno_client::{
@@ -24,17 +24,17 @@ const TEXT_BYTES_MAX: usize = 16 * 1024;
 const PIECE_BYTES: usize = 256 * 1024;
 /// The deadline for finishing an upload. It is long because, without the script, nothing retries while the
 /// file is checked and replicated.
-const FINISHED_WITHIN: Duration = Duration::from_secs(180);
+const FINISH_TIMEOUT: Duration = Duration::from_secs(180);
 /// The suffix that the script appends to the name of a field whose file it has already uploaded.
 const UPLOADED: &str = ".uploaded";
 
-pub struct Brought {
-    pub signed: Signed,
+pub struct UploadForm {
+    pub signed: SignedIn,
     texts: Vec<(String, String)>,
     files: Vec<(String, FileRef)>,
 }
 
-impl Brought {
+impl UploadForm {
     /// Returns a text field's trimmed value, or an empty string if the field is missing.
     pub fn text(&self, name: &str) -> &str {
         self.texts.iter().find(|(own, _)| own == name).map_or("", |(_, text)| text.trim())
@@ -46,32 +46,34 @@ impl Brought {
         self.files.iter().filter(|(own, _)| own == name).map(|(_, file)| file.clone()).collect()
     }
 
-    fn cut(&self) -> Trouble {
+    fn truncated_error(&self) -> PageError {
         let l = self.signed.l;
-        Trouble::new(
+        PageError::new(
             l,
             l.t("Форма пришла не целиком или слишком велика", "The form came in part, or is too large"),
         )
     }
 
-    async fn read(mut self, mut form: Multipart) -> Shown<Self> {
+    async fn read(mut self, mut form: Multipart) -> PageResult<Self> {
         for _ in 0..=FIELDS_MAX {
-            let Some(mut field) = form.next_field().await.map_err(|_| self.cut())? else { return Ok(self) };
+            let Some(mut field) = form.next_field().await.map_err(|_| self.truncated_error())? else {
+                return Ok(self);
+            };
             let name = field.name().unwrap_or_default().to_owned();
-            match field.file_name().map(plain) {
+            match field.file_name().map(sanitize_name) {
                 // No file was chosen.
                 Some(file) if file.is_empty() => {}
                 Some(file) => {
                     let uploaded = self.upload(field, &file).await;
                     let named =
-                        |trouble: Trouble| Trouble { text: format!("{file}: {}", trouble.text), ..trouble };
+                        |error: PageError| PageError { text: format!("{file}: {}", error.text), ..error };
                     self.files.push((name, uploaded.map_err(named)?));
                 }
                 None => {
                     let mut text = Vec::new();
-                    while let Some(more) = field.chunk().await.map_err(|_| self.cut())? {
+                    while let Some(more) = field.chunk().await.map_err(|_| self.truncated_error())? {
                         if text.len() + more.len() > TEXT_BYTES_MAX {
-                            return Err(self.cut());
+                            return Err(self.truncated_error());
                         }
                         text.extend_from_slice(&more);
                     }
@@ -79,17 +81,17 @@ impl Brought {
                 }
             }
         }
-        Err(self.cut())
+        Err(self.truncated_error())
     }
 
-    async fn take(&mut self, name: String, text: String) -> Shown<()> {
+    async fn take(&mut self, name: String, text: String) -> PageResult<()> {
         match name.strip_suffix(UPLOADED).zip(text.split_once('/')) {
             Some((field, (id, name))) => {
                 let known =
                     self.signed.call(v1::GetFileRequest { id: id.to_owned(), ..Default::default() }).await?;
                 self.files.push((
                     field.to_owned(),
-                    FileRef { name: plain(name), ..known.file.unwrap_or_default() },
+                    FileRef { name: sanitize_name(name), ..known.file.unwrap_or_default() },
                 ));
             }
             None => self.texts.push((name, text)),
@@ -99,22 +101,22 @@ impl Brought {
 
     /// Streams one file to the cluster. A multipart form does not declare file sizes, so the upload's size is
     /// set only at the end.
-    async fn upload(&self, mut field: Field<'_>, name: &str) -> Shown<FileRef> {
+    async fn upload(&self, mut field: Field<'_>, name: &str) -> PageResult<FileRef> {
         let (signed, l) = (&self.signed, self.signed.l);
         let office = signed.office()?.code.clone();
-        let mut upload = v1::Upload { id: forms::fresh(), office, size: 0, name: name.to_owned() };
-        let (mut digest, mut offset, mut held) = (Sha256::new(), 0, Vec::new());
+        let mut upload = v1::Upload { id: forms::new_id(), office, size: 0, name: name.to_owned() };
+        let (mut digest, mut offset, mut buffer) = (Sha256::new(), 0, Vec::new());
         loop {
-            let more = field.chunk().await.map_err(|_| self.cut())?;
-            held.extend_from_slice(more.as_deref().unwrap_or_default());
-            while held.len() >= PIECE_BYTES || (more.is_none() && !held.is_empty()) {
-                let data: Vec<u8> = held.drain(..held.len().min(PIECE_BYTES)).collect();
+            let more = field.chunk().await.map_err(|_| self.truncated_error())?;
+            buffer.extend_from_slice(more.as_deref().unwrap_or_default());
+            while buffer.len() >= PIECE_BYTES || (more.is_none() && !buffer.is_empty()) {
+                let data: Vec<u8> = buffer.drain(..buffer.len().min(PIECE_BYTES)).collect();
                 digest.update(&data);
                 let end = offset + data.len() as u64;
                 let piece =
                     v1::UploadPieceRequest { upload: Some(upload.clone()), offset, data: data.into() };
                 if signed.call(piece).await?.received != end {
-                    return Err(self.cut());
+                    return Err(self.truncated_error());
                 }
                 offset = end;
             }
@@ -124,7 +126,7 @@ impl Brought {
         }
         if offset == 0 {
             let russian = "Файл пуст. Отсканируйте документ ещё раз.";
-            return Err(Trouble::new(l, l.t(russian, "The file is empty: scan the paper again.")));
+            return Err(PageError::new(l, l.t(russian, "The file is empty: scan the paper again.")));
         }
         upload.size = offset;
         let finish = v1::FinishUploadRequest {
@@ -132,23 +134,23 @@ impl Brought {
             upload: Some(upload),
             sha256: hex::encode(digest.finalize()),
         };
-        let options = CallOptions { deadline: Some(FINISHED_WITHIN), ..CallOptions::default() };
+        let options = CallOptions { deadline: Some(FINISH_TIMEOUT), ..CallOptions::default() };
         let answer =
-            signed.client.call_with(finish, options).await.map_err(|error| Trouble::of(l, &error))?;
+            signed.client.call_with(finish, options).await.map_err(|error| PageError::of(l, &error))?;
         Ok(answer.response.file.unwrap_or_default())
     }
 }
 
-impl FromRequest<Arc<App>> for Brought {
-    type Rejection = Instead;
+impl FromRequest<Arc<App>> for UploadForm {
+    type Rejection = AuthRejection;
 
-    async fn from_request(request: Request, app: &Arc<App>) -> Result<Self, Instead> {
+    async fn from_request(request: Request, app: &Arc<App>) -> Result<Self, AuthRejection> {
         let (mut parts, body) = request.into_parts();
-        let signed = Signed::from_request_parts(&mut parts, app).await?;
+        let signed = SignedIn::from_request_parts(&mut parts, app).await?;
         let empty = Self { signed, texts: Vec::new(), files: Vec::new() };
         match Multipart::from_request(Request::from_parts(parts, body), app).await {
-            Ok(form) => empty.read(form).await.map_err(Instead::Trouble),
-            Err(_) => Err(Instead::Trouble(empty.cut())),
+            Ok(form) => empty.read(form).await.map_err(AuthRejection::Error),
+            Err(_) => Err(AuthRejection::Error(empty.truncated_error())),
         }
     }
 }

@@ -1,18 +1,18 @@
 //! Panels on a case's page for reviewing an electronic application and for sending the case's document set to
 //! the authority.
 
-use super::{inbox::papers, lacking, line_words};
+use super::{inbox::documents_status, lacking, line_label};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
-    screens::cases::{WORKERS, offset},
+    screens::cases::{CASE_ROLES, offset},
     server::App,
     ui::{
         Language,
-        parts::{Field, act, field, request, waits_for_line},
+        parts::{Field, action_form, field, offline_section, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{Form, Router, extract::Path, response::Redirect, routing::post};
 use maud::{Markup, html};
@@ -25,7 +25,7 @@ use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/cases/{id}/ask-for-papers", post(ask))
+        .route("/cases/{id}/ask-for-papers", post(request_documents))
         .route("/cases/{id}/refuse", post(refuse))
         .route("/cases/{id}/send-set", post(send))
 }
@@ -37,7 +37,7 @@ pub fn refused(l: Language, case: &v1::Case) -> Option<&'static str> {
     (refused && case.state() == CaseState::Withdrawn).then_some(l.t("Отказано в приёме", "Not accepted"))
 }
 
-pub async fn panel(signed: &Signed, case: &v1::Case) -> Markup {
+pub async fn panel(signed: &SignedIn, case: &v1::Case) -> Markup {
     if case.state() == CaseState::Draft {
         let outside = case.opened_by.as_ref().is_some_and(|by| by.kind != "operator");
         return html! { @if outside { (application(signed, case)) } };
@@ -46,21 +46,21 @@ pub async fn panel(signed: &Signed, case: &v1::Case) -> Markup {
     let set = signed.call(v1::GetDocumentSetRequest { case_id: case.case_id.clone(), read: None }).await;
     let l = signed.l;
     match set {
-        Ok(set) => way(l, case, &set, signed.visit.is_alone()),
-        Err(trouble) if trouble.waits_for_line() && case.state() == CaseState::Accepted => {
-            waits_for_line(l, "set", l.t("Комплект для ведомства", "Set for the authority"))
+        Ok(set) => set_panel(l, case, &set, signed.visit.is_offline()),
+        Err(error) if error.needs_link() && case.state() == CaseState::Accepted => {
+            offline_section(l, "set", l.t("Комплект для ведомства", "Set for the authority"))
         }
         Err(_) => html! {},
     }
 }
 
-fn application(signed: &Signed, case: &v1::Case) -> Markup {
+fn application(signed: &SignedIn, case: &v1::Case) -> Markup {
     let (l, id) = (signed.l, &case.case_id);
     let today = time::today(offset(signed, &case.office)).to_string();
     html! {
         section #application.panel.handover.unprinted {
             h2 { (l.t("Пришло в электронном виде", "Came electronically")) }
-            @if let Some(review) = &case.review { p { (l.t("Запрошено: ", "Asked for: ")) (review.text) " " (papers(l, review, &today)) } }
+            @if let Some(review) = &case.review { p { (l.t("Запрошено: ", "Asked for: ")) (review.text) " " (documents_status(l, review, &today)) } }
             details {
                 summary { (l.t("Запросить документы", "Ask for papers")) }
                 form method="post" action=(format!("/cases/{id}/ask-for-papers")) data-steps {
@@ -83,12 +83,12 @@ fn application(signed: &Signed, case: &v1::Case) -> Markup {
     }
 }
 
-fn way(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, alone: bool) -> Markup {
+fn set_panel(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, offline: bool) -> Markup {
     let free = case.state() == CaseState::Accepted
         && set.transfer_id.is_empty()
         && ["", "failed"].contains(&set.sending.as_str());
     let sending = match set.sending.as_str() {
-        "open" if alone => l.t(
+        "open" if offline => l.t(
             "Электронная отправка записана. Пока нет связи, комплект не уйдёт и подтверждение не придёт; повторять не нужно",
             "The electronic sending is recorded. Nothing leaves or comes until the line is back: do not repeat it",
         ),
@@ -110,7 +110,7 @@ fn way(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, alone: bo
             section #set.panel.handover {
                 h2 { (l.t("Комплект для ведомства", "Set for the authority")) }
                 @if !set.transfer_id.is_empty() {
-                    p { a href=(format!("/transfers/{}", set.transfer_id)) { (l.t("Реестр № ", "Register ")) (set.transfer_number) } ": " (line_words(l, set.line_state()).to_lowercase()) }
+                    p { a href=(format!("/transfers/{}", set.transfer_id)) { (l.t("Реестр № ", "Register ")) (set.transfer_number) } ": " (line_label(l, set.line_state()).to_lowercase()) }
                 }
                 @if !sending.is_empty() { p { (sending) } }
                 @if !free && !set.reason.is_empty() { p.lacking { (l.t("Комплект неполон: ", "Incomplete: ")) (set.reason) } }
@@ -120,7 +120,7 @@ fn way(l: Language, case: &v1::Case, set: &v1::GetDocumentSetResponse, alone: bo
                     @if !set.asks.is_empty() {
                         details.unprinted {
                             summary { (l.t("Отправить в электронном виде", "Send electronically")) }
-                            (act(&format!("/cases/{}/send-set", case.case_id), l.t("Отправить комплект", "Send the set"), "", "", html! {
+                            (action_form(&format!("/cases/{}/send-set", case.case_id), l.t("Отправить комплект", "Send the set"), "", "", html! {
                                 @if !set.channel_gaps.is_empty() {
                                     p.lacking { (lacking(l, &set.channel_gaps)) }
                                     (field(Field { name: "excuse", label: l.t("Почему без них", "Why without"), required: true, ..Field::default() }))
@@ -145,8 +145,8 @@ struct Fields {
     excuse: String,
 }
 
-async fn review(signed: &Signed, id: &str, request: &str, verdict: Verdict) -> Shown<()> {
-    signed.needs(WORKERS)?;
+async fn review(signed: &SignedIn, id: &str, request: &str, verdict: Verdict) -> PageResult<()> {
+    signed.require_role(CASE_ROLES)?;
     let meta = forms::meta(request, 0);
     signed
         .call(v1::ReviewApplicationRequest { meta, case_id: id.to_owned(), verdict: Some(verdict) })
@@ -154,29 +154,37 @@ async fn review(signed: &Signed, id: &str, request: &str, verdict: Verdict) -> S
     Ok(())
 }
 
-async fn ask(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Redirect> {
+async fn request_documents(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(fields): Form<Fields>,
+) -> PageResult<Redirect> {
     let l = signed.l;
-    let wrong_day = || {
-        let words = l.t(
+    let invalid_day = || {
+        let message = l.t(
             "День от сегодняшнего и не дальше года: ДД.ММ.ГГГГ",
             "A day from today to a year ahead: DD.MM.YYYY",
         );
-        Trouble::new(l, "").at("until", words)
+        PageError::new(l, "").with_field("until", message)
     };
-    let until = time::typed(&fields.until).map_or(fields.until, |day| day.to_string());
+    let until = time::parse_date(&fields.until).map_or(fields.until, |day| day.to_string());
     let verdict = Verdict::AskForPapers(AskForPapers { what: fields.what, until });
-    let asked = review(&signed, &id, &fields.request, verdict).await;
-    asked.map_err(|trouble| if trouble.details.contains_key("until") { wrong_day() } else { trouble })?;
+    let result = review(&signed, &id, &fields.request, verdict).await;
+    result.map_err(|error| if error.details.contains_key("until") { invalid_day() } else { error })?;
     Ok(Redirect::to("/inbox"))
 }
 
-async fn refuse(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Redirect> {
+async fn refuse(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(fields): Form<Fields>,
+) -> PageResult<Redirect> {
     review(&signed, &id, &fields.request, Verdict::Refuse(Refuse { reason: fields.ground })).await?;
     Ok(Redirect::to(&format!("/cases/{id}")))
 }
 
-async fn send(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Redirect> {
-    signed.needs(WORKERS)?;
+async fn send(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
     let request = v1::SendDocumentSetRequest {
         meta: forms::meta(&fields.request, 0),
         case_id: id.clone(),

@@ -1,14 +1,14 @@
 //! The inbox: electronic applications that are waiting for an officer, who reviews each one on its case page.
 
 use crate::{
-    error::Shown,
+    error::PageResult,
     screens::{
-        cases::{WORKERS, catalogue::Catalogue},
+        cases::{CASE_ROLES, catalogue::Catalogue},
         lists::every,
     },
     server::App,
-    ui::{Language, page, parts::nothing, time},
-    visit::Signed,
+    ui::{Language, page, parts::empty_message, time},
+    visit::SignedIn,
 };
 use axum::{Router, routing::get};
 use maud::{Markup, html};
@@ -21,7 +21,7 @@ pub fn routes() -> Router<Arc<App>> {
 
 /// Renders the status of the documents requested from an applicant: received, overdue or awaited. `today` is
 /// an ISO date.
-pub fn papers(l: Language, review: &v1::ApplicationReview, today: &str) -> Markup {
+pub fn documents_status(l: Language, review: &v1::ApplicationReview, today: &str) -> Markup {
     html! {
         @if review.papers_came { span.tag { (l.t("документы пришли", "papers came")) } }
         @else if review.until.as_str() < today { span.tag.late { (l.t("срок прошёл ", "overdue since ")) (time::day(&review.until)) } }
@@ -29,8 +29,8 @@ pub fn papers(l: Language, review: &v1::ApplicationReview, today: &str) -> Marku
     }
 }
 
-async fn show(signed: Signed) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn show(signed: SignedIn) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?);
     let catalogue = Catalogue::load(&signed).await?;
     let entries = every!(signed.call, ListInboxRequest { office: office.code.clone() }, entries);
@@ -40,7 +40,7 @@ async fn show(signed: Signed) -> Shown<Markup> {
     });
     let table = |entries: &[&v1::InboxEntry]| {
         html! {
-            @if entries.is_empty() { (nothing(l.t("Таких заявлений нет", "There are no such applications"))) } @else {
+            @if entries.is_empty() { (empty_message(l.t("Таких заявлений нет", "There are no such applications"))) } @else {
                 table {
                     thead { tr {
                         th { (l.t("Заявитель", "Applicant")) } th { (l.t("Услуга", "Service")) } th { (l.t("Пришло", "Came")) }
@@ -53,7 +53,7 @@ async fn show(signed: Signed) -> Shown<Markup> {
                             td { (catalogue.service(&case.service)) }
                             td { (time::moment(case.opened_at.as_ref(), office.utc_offset_minutes)) @if let Some(by) = &entry.opened_by { br; small { (by.id) } } }
                             td.number { (case.documents) }
-                            td { @match &entry.review { Some(review) => (papers(l, review, &today)), None => span.tag { (l.t("новое", "new")) } } }
+                            td { @match &entry.review { Some(review) => (documents_status(l, review, &today)), None => span.tag { (l.t("новое", "new")) } } }
                         }
                     } }
                 }

@@ -8,16 +8,16 @@ mod inbox;
 mod overview;
 mod register;
 
-use super::cases::WORKERS;
+use super::cases::CASE_ROLES;
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     server::App,
     ui::{
         Language, labels,
         parts::{Field, field, note, request},
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{Router, http::StatusCode};
 use maud::{Markup, html};
@@ -36,36 +36,36 @@ pub fn routes() -> Router<Arc<App>> {
 /// The outcome of the last scanned case number. Refusals are also reported this way, on a fresh page with an
 /// empty field, because a barcode scanner would otherwise append the next number to the previous one.
 #[derive(Default)]
-struct Said {
+struct ScanOutcome {
     /// The message to display, preceded by true for success or false for a refusal.
     note: Option<(bool, String)>,
     /// The state of the "Ready to hand out at once" checkbox, which is preserved between scans.
     ready: bool,
 }
 
-impl Said {
+impl ScanOutcome {
     /// Converts a call's success or refusal into a message. Other errors are returned, so that the script can
     /// retry temporary failures.
-    fn of(l: Language, typed: &str, done: Shown<String>) -> Shown<Self> {
+    fn of(l: Language, typed: &str, done: PageResult<String>) -> PageResult<Self> {
         let note = match done {
-            Ok(words) => (true, words),
-            Err(trouble) if trouble.status == StatusCode::UNPROCESSABLE_ENTITY => {
+            Ok(text) => (true, text),
+            Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
                 let number: String = typed.trim().chars().take(40).collect();
-                (false, format!("{}: {}", labels::number(&number), explained(l, &trouble)))
+                (false, format!("{}: {}", labels::number(&number), refusal_text(l, &error)))
             }
-            Err(trouble) => return Err(trouble),
+            Err(error) => return Err(error),
         };
         Ok(Self { note: Some(note), ready: false })
     }
 
-    fn shown(&self, l: Language) -> Markup {
+    fn render(&self, l: Language) -> Markup {
         html! { @if let Some((good, words)) = &self.note { div #said { (note(l, *good, words)) } } }
     }
 }
 
-fn explained(l: Language, trouble: &Trouble) -> String {
-    let detail = |name: &str| trouble.details.get(name).map_or("", String::as_str);
-    match trouble.reason.as_str() {
+fn refusal_text(l: Language, error: &PageError) -> String {
+    let detail = |name: &str| error.details.get(name).map_or("", String::as_str);
+    match error.reason.as_str() {
         "CASE_ON_TRANSFER" => {
             format!("{} {}", l.t("уже в реестре №", "already on register"), detail("transfer"))
         }
@@ -81,12 +81,12 @@ fn explained(l: Language, trouble: &Trouble) -> String {
         "FIELD_INVALID" if !detail("case").is_empty() => l
             .t("это не номер дела, или в нём ошибка", "this is no case number, or there is a mistake in it")
             .to_owned(),
-        _ => trouble.text.clone(),
+        _ => error.text.clone(),
     }
 }
 
 /// Renders the case number field that a barcode scanner types into.
-fn scanned(l: Language) -> Markup {
+fn scanner_field(l: Language) -> Markup {
     field(Field {
         name: "case",
         label: l.t("Номер дела или штрихкод", "Case number or barcode"),
@@ -97,10 +97,10 @@ fn scanned(l: Language) -> Markup {
     })
 }
 
-/// The fields of [`back_form`], which records that a case has returned from the authority.
+/// The fields of [`return_form`], which records that a case has returned from the authority.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Back {
+struct ReturnForm {
     request: String,
     case: String,
     refusal: String,
@@ -108,13 +108,13 @@ struct Back {
     ready: String,
 }
 
-fn back_form(l: Language, action: &str, said: &Said) -> Markup {
+fn return_form(l: Language, action: &str, scan: &ScanOutcome) -> Markup {
     html! {
         form #back.panel.unprinted method="post" action=(action) {
             h2 { (l.t("Пришло из ведомства", "Back from the authority")) }
             (request())
-            div.scanner { (scanned(l)) button { (l.t("Отметить", "Check off")) } }
-            label.tick { input type="checkbox" name="ready" checked[said.ready]; (l.t("Сразу готово к выдаче", "Ready to hand out at once")) }
+            div.scanner { (scanner_field(l)) button { (l.t("Отметить", "Check off")) } }
+            label.tick { input type="checkbox" name="ready" checked[scan.ready]; (l.t("Сразу готово к выдаче", "Ready to hand out at once")) }
             details {
                 summary { (l.t("Отказ или реквизиты: заполните до сканирования", "Refusal or reference: fill in before scanning")) }
                 div.row {
@@ -128,8 +128,8 @@ fn back_form(l: Language, action: &str, said: &Said) -> Markup {
 
 /// Records a case's return from the authority on a transfer register. If `transfer_id` is empty, the register
 /// on which the case was sent is used.
-async fn check_off(signed: &Signed, transfer_id: &str, back: Back) -> Shown<Said> {
-    signed.needs(WORKERS)?;
+async fn check_off(signed: &SignedIn, transfer_id: &str, back: ReturnForm) -> PageResult<ScanOutcome> {
+    signed.require_role(CASE_ROLES)?;
     let (l, ready) = (signed.l, !back.ready.is_empty());
     let outcome = if back.refusal.trim().is_empty() { CaseOutcome::Result } else { CaseOutcome::Refusal };
     let request = v1::CheckOffCaseRequest {
@@ -146,25 +146,25 @@ async fn check_off(signed: &Signed, transfer_id: &str, back: Back) -> Shown<Said
         format!(
             "{}: {}. {} {}, {} {}",
             labels::number(&line.case.clone().unwrap_or_default().number),
-            line_words(l, line.state()).to_lowercase(),
+            line_label(l, line.state()).to_lowercase(),
             l.t("Реестр №", "Register"),
             transfer.number,
             l.t("осталось у ведомства:", "still out:"),
             transfer.out,
         )
     });
-    Ok(Said { ready, ..Said::of(l, &back.case, done)? })
+    Ok(ScanOutcome { ready, ..ScanOutcome::of(l, &back.case, done)? })
 }
 
 fn title(l: Language, transfer: &v1::Transfer) -> String {
-    let words = match transfer.purpose() {
+    let text = match transfer.purpose() {
         TransferPurpose::Unclaimed => l.t("Реестр невостребованных №", "Register of unclaimed results"),
         TransferPurpose::Sets | TransferPurpose::Unspecified => l.t("Реестр передачи №", "Transfer register"),
     };
-    format!("{words} {}", transfer.number)
+    format!("{text} {}", transfer.number)
 }
 
-const fn state_words(l: Language, state: TransferState) -> &'static str {
+const fn state_label(l: Language, state: TransferState) -> &'static str {
     match state {
         TransferState::Open => l.t("Собирается", "Open"),
         TransferState::HandedOver => l.t("Передан", "Handed over"),
@@ -174,7 +174,7 @@ const fn state_words(l: Language, state: TransferState) -> &'static str {
     }
 }
 
-const fn line_words(l: Language, state: TransferLineState) -> &'static str {
+const fn line_label(l: Language, state: TransferLineState) -> &'static str {
     match state {
         TransferLineState::Listed => l.t("В реестре", "Listed"),
         TransferLineState::Out => l.t("У ведомства", "Out"),
@@ -189,12 +189,12 @@ const fn line_words(l: Language, state: TransferLineState) -> &'static str {
 
 /// Formats the documents missing from a set as one line.
 fn lacking(l: Language, gaps: &[v1::SetGap]) -> String {
-    let told = gaps.iter().map(|gap| match gap.lack.as_str() {
+    let names = gaps.iter().map(|gap| match gap.lack.as_str() {
         "original" => format!("{} ({})", gap.name, l.t("оригинал", "the original")),
         "scan" => format!("{} ({})", gap.name, l.t("скан", "its scan")),
         _ => gap.name.clone(),
     });
-    format!("{} {}", l.t("Не хватает:", "Lacking:"), told.collect::<Vec<_>>().join("; "))
+    format!("{} {}", l.t("Не хватает:", "Lacking:"), names.collect::<Vec<_>>().join("; "))
 }
 
 fn case_link(case: &v1::CaseSummary) -> Markup {

@@ -1,22 +1,22 @@
 //! The transfer overview: cases waiting for a register, unfinished registers, and the scanner field for cases
 //! that return from authorities.
 
-use super::{Back, Said, back_form, check_off, state_words, title};
+use super::{ReturnForm, ScanOutcome, check_off, return_form, state_label, title};
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
     screens::{
-        address,
-        cases::{WORKERS, catalogue::Catalogue},
+        cases::{CASE_ROLES, catalogue::Catalogue},
         lists::every,
+        url_with,
     },
     server::App,
     ui::{
         page,
-        parts::{act, nothing},
+        parts::{action_form, empty_message},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -37,22 +37,22 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 /// The maximum number of unfinished registers displayed. The rest appear in the full list.
-const UNFINISHED: u32 = 100;
+const UNFINISHED_MAX: u32 = 100;
 
-async fn show(signed: Signed) -> Shown<Markup> {
-    shown(&signed, &Said::default()).await
+async fn show(signed: SignedIn) -> PageResult<Markup> {
+    render(&signed, &ScanOutcome::default()).await
 }
 
-async fn back(signed: Signed, Form(back): Form<Back>) -> Shown<Markup> {
-    shown(&signed, &check_off(&signed, "", back).await?).await
+async fn back(signed: SignedIn, Form(back): Form<ReturnForm>) -> PageResult<Markup> {
+    render(&signed, &check_off(&signed, "", back).await?).await
 }
 
 pub async fn ready(
-    signed: &Signed,
+    signed: &SignedIn,
     office: &str,
     authority: &str,
     purpose: TransferPurpose,
-) -> Shown<Vec<v1::ReadyCase>> {
+) -> PageResult<Vec<v1::ReadyCase>> {
     Ok(every!(
         signed.call,
         ListReadyCasesRequest {
@@ -64,19 +64,19 @@ pub async fn ready(
     ))
 }
 
-async fn shown(signed: &Signed, said: &Said) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn render(signed: &SignedIn, outcome: &ScanOutcome) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, &signed.office()?.code);
     let request = v1::ListTransfersRequest {
         office: office.clone(),
         unfinished: true,
-        page_size: UNFINISHED,
+        page_size: UNFINISHED_MAX,
         ..Default::default()
     };
     let (catalogue, listed) = tokio::try_join!(Catalogue::load(signed), signed.call(request))?;
     // Between two barcode scans, skip the lists of ready cases, which are slow because they go through all of
     // the office's cases.
-    let scanning = said.note.is_some();
+    let scanning = outcome.note.is_some();
     let (sets, unclaimed) = match scanning {
         true => Default::default(),
         false => tokio::try_join!(
@@ -87,8 +87,8 @@ async fn shown(signed: &Signed, said: &Said) -> Shown<Markup> {
     let heading = l.t("Передача в ведомства", "Transfer to authorities");
     let content = html! {
         h1 { (heading) }
-        (said.shown(l))
-        (back_form(l, "/transfers", said))
+        (outcome.render(l))
+        (return_form(l, "/transfers", outcome))
         @if scanning { p { a href="/transfers" { (l.t("Что ждёт передачи", "What is ready to go")) } } } @else {
             section #sets {
                 h2 { (l.t("Ждут передачи", "Ready to go")) }
@@ -113,14 +113,14 @@ async fn shown(signed: &Signed, said: &Said) -> Shown<Markup> {
 /// Renders the number of cases waiting for transfer to each authority. All `cases` must have the same
 /// purpose.
 fn waiting(
-    signed: &Signed,
+    signed: &SignedIn,
     catalogue: &Catalogue,
     cases: &[v1::ReadyCase],
     under_way: &[v1::Transfer],
 ) -> Markup {
     let l = signed.l;
     let Some(purpose) = cases.first().map(|case| case.purpose) else {
-        return nothing(l.t("Таких дел нет", "There are no such cases"));
+        return empty_message(l.t("Таких дел нет", "There are no such cases"));
     };
     let mut by_authority: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     for case in cases {
@@ -141,7 +141,7 @@ fn waiting(
                     td { (all) @if incomplete > 0 { " " span.tag.soon { (l.t("неполных: ", "incomplete: ")) (incomplete) } } }
                     td.actions {
                         @if let Some(open) = open(authority) { a href=(format!("/transfers/{}", open.transfer_id)) { (l.t("В реестр № ", "To register ")) (open.number) } }
-                        (act("/transfers/new", l.t("Новый реестр", "New register"), "", "small", html! {
+                        (action_form("/transfers/new", l.t("Новый реестр", "New register"), "", "small", html! {
                             input type="hidden" name="authority" value=(authority);
                             input type="hidden" name="purpose" value=(purpose);
                         }))
@@ -152,10 +152,10 @@ fn waiting(
     }
 }
 
-fn registers(signed: &Signed, catalogue: &Catalogue, transfers: &[v1::Transfer]) -> Shown<Markup> {
+fn registers(signed: &SignedIn, catalogue: &Catalogue, transfers: &[v1::Transfer]) -> PageResult<Markup> {
     let (l, offset) = (signed.l, signed.office()?.utc_offset_minutes);
     if transfers.is_empty() {
-        return Ok(nothing(l.t("Таких реестров нет", "There are no such registers")));
+        return Ok(empty_message(l.t("Таких реестров нет", "There are no such registers")));
     }
     Ok(html! {
         table {
@@ -167,7 +167,7 @@ fn registers(signed: &Signed, catalogue: &Catalogue, transfers: &[v1::Transfer])
                 tr {
                     th scope="row" { a href=(format!("/transfers/{}", one.transfer_id)) { (title(l, one)) } }
                     td { (catalogue.authority(&one.authority)) }
-                    td { (state_words(l, one.state())) @if one.state() == TransferState::HandedOver { " " (time::date(one.handed_over_at.as_ref(), offset)) } }
+                    td { (state_label(l, one.state())) @if one.state() == TransferState::HandedOver { " " (time::date(one.handed_over_at.as_ref(), offset)) } }
                     td.number { (one.cases) }
                     td.number.out { @if one.out > 0 { (one.out) } }
                 }
@@ -178,22 +178,22 @@ fn registers(signed: &Signed, catalogue: &Catalogue, transfers: &[v1::Transfer])
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Ask {
+struct PageQuery {
     page: String,
 }
 
-async fn all(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn all(signed: SignedIn, Query(query): Query<PageQuery>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let office = signed.office()?.code.clone();
-    let request = v1::ListTransfersRequest { office, page_token: ask.page, ..Default::default() };
+    let request = v1::ListTransfersRequest { office, page_token: query.page, ..Default::default() };
     let (catalogue, listed) = tokio::try_join!(Catalogue::load(&signed), signed.call(request))?;
     let heading = l.t("Все реестры передачи", "All transfer registers");
     let content = html! {
         h1 { (heading) }
         (registers(&signed, &catalogue, &listed.transfers)?)
         @if !listed.next_page_token.is_empty() {
-            p { a href=(address("/transfers/all", &[("page", &listed.next_page_token)])) { (l.t("Дальше", "Next page")) } }
+            p { a href=(url_with("/transfers/all", &[("page", &listed.next_page_token)])) { (l.t("Дальше", "Next page")) } }
         }
     };
     Ok(page::full(&signed, heading, content))
@@ -201,14 +201,14 @@ async fn all(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct New {
+struct OpenForm {
     request: String,
     authority: String,
     purpose: i32,
 }
 
-async fn open(signed: Signed, Form(new): Form<New>) -> Shown<Redirect> {
-    signed.needs(WORKERS)?;
+async fn open(signed: SignedIn, Form(new): Form<OpenForm>) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
     let request = v1::OpenTransferRequest {
         meta: forms::meta(&new.request, 0),
         office: signed.office()?.code.clone(),

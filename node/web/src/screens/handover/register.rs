@@ -2,24 +2,24 @@
 //! that return.
 
 use super::{
-    Back, Said, back_form, case_link, check_off, lacking, line_words, overview::ready, scanned, state_words,
-    title,
+    ReturnForm, ScanOutcome, case_link, check_off, lacking, line_label, overview::ready, return_form,
+    scanner_field, state_label, title,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::{
-        address,
-        cases::{WORKERS, catalogue::Catalogue, offset},
-        files::{self, Brought},
+        cases::{CASE_ROLES, catalogue::Catalogue, offset},
+        files::{self, UploadForm},
+        url_with,
     },
     server::App,
     ui::{
         Language, labels, page,
-        parts::{Field, act, field, nothing, request},
+        parts::{Field, action_form, empty_message, field, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -42,11 +42,11 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/transfers/{id}/hand-over", post(hand_over))
         .route("/transfers/{id}/back", post(back))
         .route("/transfers/{id}/cancel", post(cancel))
-        .route("/files/transfers/{id}", files::receives(attach))
+        .route("/files/transfers/{id}", files::upload_route(attach))
 }
 
 /// The maximum number of candidate cases listed below an open register, equal to a register's capacity.
-const OFFERED: usize = 100;
+const OFFERED_MAX: usize = 100;
 
 /// The fields of all forms on this page. Each form sends a subset.
 #[derive(Debug, Deserialize, Default)]
@@ -65,15 +65,15 @@ fn path(transfer: Option<v1::Transfer>) -> String {
     format!("/transfers/{}", transfer.unwrap_or_default().transfer_id)
 }
 
-async fn show(signed: Signed, Path(id): Path<String>) -> Shown<Markup> {
-    shown(&signed, &id, &Said::default()).await
+async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
+    render(&signed, &id, &ScanOutcome::default()).await
 }
 
-async fn shown(signed: &Signed, id: &str, said: &Said) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn render(signed: &SignedIn, id: &str, outcome: &ScanOutcome) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
-    let asked = signed.call(v1::GetTransferRequest { transfer_id: id.to_owned(), read: None });
-    let (catalogue, answer) = tokio::try_join!(Catalogue::load(signed), asked)?;
+    let fetch = signed.call(v1::GetTransferRequest { transfer_id: id.to_owned(), read: None });
+    let (catalogue, answer) = tokio::try_join!(Catalogue::load(signed), fetch)?;
     let transfer = answer.transfer.unwrap_or_default();
     let here = format!("/transfers/{}", transfer.transfer_id);
     let open = transfer.state() == TransferState::Open;
@@ -83,20 +83,20 @@ async fn shown(signed: &Signed, id: &str, said: &Said) -> Shown<Markup> {
     };
     let heading = title(l, &transfer);
     let content = html! {
-        h1 { (heading) " " span.state #transfer-state { (state_words(l, transfer.state())) } }
+        h1 { (heading) " " span.state #transfer-state { (state_label(l, transfer.state())) } }
         p.subject { (catalogue.authority(&transfer.authority)) }
-        (said.shown(l))
+        (outcome.render(l))
         div.columns.transfer {
             div {
                 @if open {
                     form #add.panel.unprinted method="post" action=(format!("{here}/add")) {
                         (request())
-                        div.scanner { (scanned(l)) button { (l.t("Внести", "Add")) } }
+                        div.scanner { (scanner_field(l)) button { (l.t("Внести", "Add")) } }
                     }
                 }
-                @if transfer.state() == TransferState::HandedOver { (back_form(l, &format!("{here}/back"), said)) }
+                @if transfer.state() == TransferState::HandedOver { (return_form(l, &format!("{here}/back"), outcome)) }
                 (lines(signed, &transfer, &catalogue, &here))
-                @if !offered.is_empty() { (offers(l, &offered[..offered.len().min(OFFERED)], &catalogue, &here)) }
+                @if !offered.is_empty() { (offers(l, &offered[..offered.len().min(OFFERED_MAX)], &catalogue, &here)) }
             }
             div { @if open { (to_hand_over(signed, &transfer, &here)) } @else { (handed_over(signed, &transfer, &here)) } }
         }
@@ -104,7 +104,7 @@ async fn shown(signed: &Signed, id: &str, said: &Said) -> Shown<Markup> {
     Ok(page::full(signed, &heading, content))
 }
 
-fn lines(signed: &Signed, transfer: &v1::Transfer, catalogue: &Catalogue, here: &str) -> Markup {
+fn lines(signed: &SignedIn, transfer: &v1::Transfer, catalogue: &Catalogue, here: &str) -> Markup {
     let (l, offset) = (signed.l, offset(signed, &transfer.office));
     let today = time::today(offset).to_string();
     let open = transfer.state() == TransferState::Open;
@@ -114,7 +114,7 @@ fn lines(signed: &Signed, transfer: &v1::Transfer, catalogue: &Catalogue, here: 
                 (l.t("Дела в реестре", "Cases on it")) " " span.count { (transfer.cases) }
                 @if transfer.out > 0 { " " span.tag.soon #out { (l.t("не вернулось: ", "still out: ")) (transfer.out) } }
             }
-            @if transfer.lines.is_empty() { (nothing(l.t("Ни одного", "None"))) } @else {
+            @if transfer.lines.is_empty() { (empty_message(l.t("Ни одного", "None"))) } @else {
                 table {
                     thead { tr {
                         th { "№" } th { (l.t("Дело", "Case")) } th { (l.t("Заявитель и услуга", "Applicant and service")) }
@@ -130,10 +130,10 @@ fn lines(signed: &Signed, transfer: &v1::Transfer, catalogue: &Catalogue, here: 
                                 @if !line.reason.is_empty() { br; span.lacking { (l.t("Комплект неполон: ", "Incomplete: ")) (line.reason) } }
                             }
                             @if open {
-                                td.actions { (act(&format!("{here}/remove"), l.t("Убрать", "Take off"), "", "small", html! { input type="hidden" name="case" value=(case.case_id); })) }
+                                td.actions { (action_form(&format!("{here}/remove"), l.t("Убрать", "Take off"), "", "small", html! { input type="hidden" name="case" value=(case.case_id); })) }
                             } @else {
                                 td.stands {
-                                    strong { (line_words(l, line.state())) } br;
+                                    strong { (line_label(l, line.state())) } br;
                                     @match (line.state(), &line.authority_deadline) {
                                         (TransferLineState::Out, _) if case.state() != v1::CaseState::AtAuthority => small { (labels::case(l, case.state())) },
                                         (TransferLineState::Out, Some(due)) => {
@@ -159,7 +159,7 @@ fn offers(l: Language, offered: &[v1::ReadyCase], catalogue: &Catalogue, here: &
         section #offered.unprinted {
             h2 { (l.t("Можно внести", "Can be added")) " " span.count { (offered.len()) } }
             @if complete.len() > 1 {
-                (act(&format!("{here}/add-all"), &format!("{} ({})", l.t("Внести все полные", "Add all complete ones"), complete.len()), "", "small", html! {
+                (action_form(&format!("{here}/add-all"), &format!("{} ({})", l.t("Внести все полные", "Add all complete ones"), complete.len()), "", "small", html! {
                     input type="hidden" name="cases" value=(complete.join(" "));
                 }))
             }
@@ -173,7 +173,7 @@ fn offers(l: Language, offered: &[v1::ReadyCase], catalogue: &Catalogue, here: &
                             (case.applicant) br; small { (catalogue.service(&case.service)) }
                             @if !one.gaps.is_empty() { br; span.lacking { (lacking(l, &one.gaps)) } }
                         }
-                        td.actions { (act(&format!("{here}/add"), l.t("Внести", "Add"), "", "small", html! {
+                        td.actions { (action_form(&format!("{here}/add"), l.t("Внести", "Add"), "", "small", html! {
                             input type="hidden" name="case" value=(case.case_id);
                             @if !one.gaps.is_empty() {
                                 (field(Field { id: &format!("reason-{}", case.case_id), name: "reason", label: l.t("Почему без них", "Why without"), required: true, ..Field::default() }))
@@ -186,7 +186,7 @@ fn offers(l: Language, offered: &[v1::ReadyCase], catalogue: &Catalogue, here: &
     }
 }
 
-fn to_hand_over(signed: &Signed, transfer: &v1::Transfer, here: &str) -> Markup {
+fn to_hand_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Markup {
     let l = signed.l;
     let printed = transfer.print.is_some();
     html! {
@@ -194,7 +194,7 @@ fn to_hand_over(signed: &Signed, transfer: &v1::Transfer, here: &str) -> Markup 
             h2 { (l.t("Передать", "Hand over")) }
             @if transfer.cases == 0 { p { (l.t("Внесите дела, затем напечатайте реестр.", "Add cases, then print the register.")) } } @else {
                 @if !printed { p { (l.t("Напечатайте реестр и подпишите его вместе с представителем ведомства. Если дела в нём изменятся, печатать надо заново.", "Print the register, and sign it together with the authority's representative. If its cases change, it is printed anew.")) } }
-                (act(&format!("{here}/print"), if printed { l.t("Напечатать заново", "Print anew") } else { l.t("Напечатать реестр", "Print the register") }, "", if printed { "small" } else { "" }, html! {}))
+                (action_form(&format!("{here}/print"), if printed { l.t("Напечатать заново", "Print anew") } else { l.t("Напечатать реестр", "Print the register") }, "", if printed { "small" } else { "" }, html! {}))
             }
             @if printed {
                 form method="post" action=(format!("{here}/hand-over")) data-steps {
@@ -206,13 +206,13 @@ fn to_hand_over(signed: &Signed, transfer: &v1::Transfer, here: &str) -> Markup 
             }
             details.discard {
                 summary { (l.t("Отменить реестр", "Cancel the register")) }
-                (act(&format!("{here}/cancel"), l.t("Да, отменить", "Yes, cancel it"), "", "danger", html! { p { (l.t("Его дела можно будет внести в другой.", "Its cases can go on another.")) } }))
+                (action_form(&format!("{here}/cancel"), l.t("Да, отменить", "Yes, cancel it"), "", "danger", html! { p { (l.t("Его дела можно будет внести в другой.", "Its cases can go on another.")) } }))
             }
         }
     }
 }
 
-fn handed_over(signed: &Signed, transfer: &v1::Transfer, here: &str) -> Markup {
+fn handed_over(signed: &SignedIn, transfer: &v1::Transfer, here: &str) -> Markup {
     let l = signed.l;
     html! {
         @if transfer.handed_over_at.is_some() {
@@ -223,7 +223,7 @@ fn handed_over(signed: &Signed, transfer: &v1::Transfer, here: &str) -> Markup {
                     dt { (l.t("Принял", "Taken by")) } dd { (transfer.taken_by) }
                 }
                 @if let Some(sheet) = &transfer.print {
-                    p { a href=(address(&format!("/print/{}", sheet.id), &[("back", here)])) { (l.t("Реестр, как он напечатан", "The register as printed")) } }
+                    p { a href=(url_with(&format!("/print/{}", sheet.id), &[("back", here)])) { (l.t("Реестр, как он напечатан", "The register as printed")) } }
                 }
                 @for scan in &transfer.scans { p.signed { a href=(files::link(scan)) download { (l.t("Скан: ", "Scan: ")) (scan.name) } } }
                 form.unprinted method="post" action=(format!("/files{here}")) enctype="multipart/form-data" {
@@ -236,7 +236,7 @@ fn handed_over(signed: &Signed, transfer: &v1::Transfer, here: &str) -> Markup {
     }
 }
 
-async fn put_on(signed: &Signed, id: &str, fields: &Fields, n: u32, case: &str) -> Shown<String> {
+async fn add_case(signed: &SignedIn, id: &str, fields: &Fields, n: u32, case: &str) -> PageResult<String> {
     let request = v1::AddToTransferRequest {
         meta: forms::meta(&fields.request, n),
         transfer_id: id.to_owned(),
@@ -245,83 +245,97 @@ async fn put_on(signed: &Signed, id: &str, fields: &Fields, n: u32, case: &str) 
     };
     let line = signed.call(request).await?.line.unwrap_or_default();
     let number = labels::number(&line.case.clone().unwrap_or_default().number);
-    Ok(format!("{number}: {}", line_words(signed.l, line.state()).to_lowercase()))
+    Ok(format!("{number}: {}", line_label(signed.l, line.state()).to_lowercase()))
 }
 
-async fn add(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
-    let done = put_on(&signed, &id, &fields, 0, &fields.case).await;
+async fn add(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
+    let done = add_case(&signed, &id, &fields, 0, &fields.case).await;
     // The list's buttons send a case id, which is meaningless in a message.
     let typed = if uuid::Uuid::try_parse(&fields.case).is_ok() {
         signed.l.t("Дело", "Case")
     } else {
         &fields.case
     };
-    shown(&signed, &id, &Said::of(signed.l, typed, done)?).await
+    render(&signed, &id, &ScanOutcome::of(signed.l, typed, done)?).await
 }
 
-async fn add_all(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn add_all(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (mut added, mut refused) = (0, None);
-    for (n, case) in (1..).zip(fields.cases.split_whitespace().take(OFFERED)) {
-        match Said::of(l, l.t("не все", "not all"), put_on(&signed, &id, &fields, n, case).await)?.note {
-            Some((false, words)) => refused = Some(words),
+    for (n, case) in (1..).zip(fields.cases.split_whitespace().take(OFFERED_MAX)) {
+        match ScanOutcome::of(l, l.t("не все", "not all"), add_case(&signed, &id, &fields, n, case).await)?
+            .note
+        {
+            Some((false, message)) => refused = Some(message),
             _ => added += 1,
         }
     }
     let count = format!("{} {added}", l.t("Внесено дел:", "Cases added:"));
     let note = refused.map_or((true, count.clone()), |why| (false, format!("{count}, {why}")));
-    shown(&signed, &id, &Said { note: Some(note), ready: false }).await
+    render(&signed, &id, &ScanOutcome { note: Some(note), ready: false }).await
 }
 
-async fn remove(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Redirect> {
+async fn remove(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(fields): Form<Fields>,
+) -> PageResult<Redirect> {
     let meta = forms::meta(&fields.request, 0);
     let answer =
         signed.call(v1::RemoveFromTransferRequest { meta, transfer_id: id, case: fields.case }).await?;
     Ok(Redirect::to(&path(answer.transfer)))
 }
 
-async fn print(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Redirect> {
+async fn print(signed: SignedIn, Path(id): Path<String>, Form(fields): Form<Fields>) -> PageResult<Redirect> {
     let request = v1::PrintTransferRequest { meta: forms::meta(&fields.request, 0), transfer_id: id };
     let transfer = signed.call(request).await?.transfer;
     let sheet = transfer.as_ref().and_then(|transfer| transfer.print.clone());
     let back = path(transfer);
     // A missing printout means that a case has just left the register. The register's page shows which.
-    let to = sheet.map(|sheet| address(&format!("/print/{}", sheet.id), &[("print", "1"), ("back", &back)]));
+    let to = sheet.map(|sheet| url_with(&format!("/print/{}", sheet.id), &[("print", "1"), ("back", &back)]));
     Ok(Redirect::to(&to.unwrap_or(back)))
 }
 
-async fn hand_over(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Redirect> {
+async fn hand_over(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(fields): Form<Fields>,
+) -> PageResult<Redirect> {
     let Fields { request, given_by, taken_by, .. } = fields;
     let request =
         v1::HandOverTransferRequest { meta: forms::meta(&request, 0), transfer_id: id, given_by, taken_by };
     Ok(Redirect::to(&path(signed.call(request).await?.transfer)))
 }
 
-async fn back(signed: Signed, Path(id): Path<String>, Form(back): Form<Back>) -> Shown<Markup> {
-    shown(&signed, &id, &check_off(&signed, &id, back).await?).await
+async fn back(signed: SignedIn, Path(id): Path<String>, Form(back): Form<ReturnForm>) -> PageResult<Markup> {
+    render(&signed, &id, &check_off(&signed, &id, back).await?).await
 }
 
-async fn cancel(signed: Signed, Path(id): Path<String>, Form(fields): Form<Fields>) -> Shown<Redirect> {
+async fn cancel(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(fields): Form<Fields>,
+) -> PageResult<Redirect> {
     signed.call(v1::CancelTransferRequest { meta: forms::meta(&fields.request, 0), transfer_id: id }).await?;
     Ok(Redirect::to("/transfers"))
 }
 
-async fn attach(Path(id): Path<String>, brought: Brought) -> Shown<Redirect> {
-    let l = brought.signed.l;
+async fn attach(Path(id): Path<String>, form: UploadForm) -> PageResult<Redirect> {
+    let l = form.signed.l;
     let mut transfer = None;
-    for (n, file) in (0..).zip(brought.files("signed")) {
+    for (n, file) in (0..).zip(form.files("signed")) {
         let request = v1::AttachTransferScanRequest {
-            meta: forms::meta(brought.text("request"), n),
+            meta: forms::meta(form.text("request"), n),
             transfer_id: id.clone(),
             file_id: file.id,
             name: file.name,
         };
-        transfer = brought.signed.call(request).await?.transfer;
+        transfer = form.signed.call(request).await?.transfer;
     }
     if transfer.is_none() {
-        return Err(Trouble::new(l, "").at("signed", l.t("Выберите файл", "Choose a file")));
+        return Err(PageError::new(l, "").with_field("signed", l.t("Выберите файл", "Choose a file")));
     }
     Ok(Redirect::to(&path(transfer)))
 }

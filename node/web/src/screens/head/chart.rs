@@ -7,7 +7,7 @@ pub struct Bar {
     pub label: String,
     pub value: f64,
     /// The formatted value, displayed above the bar.
-    pub shown: String,
+    pub value_label: String,
     /// True if the value misses its target, which highlights the bar.
     pub bad: bool,
 }
@@ -16,8 +16,8 @@ pub struct Bar {
 const STEP: usize = 52;
 const HEIGHT: f64 = 130.0;
 /// The space for labels above and below the bars, in pixels.
-const ABOVE: f64 = 22.0;
-const BELOW: f64 = 24.0;
+const MARGIN_TOP: f64 = 22.0;
+const MARGIN_BOTTOM: f64 = 24.0;
 
 /// Renders a bar chart. `title` names the quantity and its unit. `norm` is the value and label of an optional
 /// horizontal target line.
@@ -25,17 +25,17 @@ pub fn bars(title: &str, bars: &[Bar], norm: Option<(f64, &str)>) -> Markup {
     let top = bars.iter().map(|bar| bar.value).chain(norm.map(|(value, _)| value)).fold(0.0, f64::max);
     let height = |value: f64| if top > 0.0 { value / top * HEIGHT } else { 0.0 };
     let width = bars.len().max(6) * STEP;
-    let floor = ABOVE + HEIGHT;
-    let values: Vec<String> = bars.iter().map(|bar| format!("{} — {}", bar.label, bar.shown)).collect();
+    let floor = MARGIN_TOP + HEIGHT;
+    let values: Vec<String> = bars.iter().map(|bar| format!("{} — {}", bar.label, bar.value_label)).collect();
     html! {
         figure.chart {
             figcaption { (title) }
-            svg role="img" aria-label=(format!("{title}: {}", values.join("; "))) width=(width) height=(floor + BELOW)
-                viewBox=(format!("0 0 {width} {}", floor + BELOW)) {
+            svg role="img" aria-label=(format!("{title}: {}", values.join("; "))) width=(width) height=(floor + MARGIN_BOTTOM)
+                viewBox=(format!("0 0 {width} {}", floor + MARGIN_BOTTOM)) {
                 @for (place, bar) in bars.iter().enumerate() {
                     @let (left, tall) = (place * STEP, height(bar.value));
                     rect.bad[bar.bad] x=(left + 6) width=(STEP - 12) y=(format!("{:.1}", floor - tall)) height=(format!("{tall:.1}")) rx="2" {}
-                    text x=(left + STEP / 2) y=(format!("{:.1}", floor - tall - 6.0)) { (bar.shown) }
+                    text x=(left + STEP / 2) y=(format!("{:.1}", floor - tall - 6.0)) { (bar.value_label) }
                     text.label x=(left + STEP / 2) y=(floor + 17.0) { (bar.label) }
                 }
                 line.floor x1="0" x2=(width) y1=(floor) y2=(floor) {}

@@ -1,24 +1,24 @@
 //! Lists the consultations that officers recorded on a day (R-C9).
 
-use super::{Ask, frame, office};
+use super::{StatsQuery, frame, office};
 use crate::{
-    error::Shown,
+    error::PageResult,
     screens::{
         lists::every,
         names::{named, people, services},
     },
     ui::{
-        parts::{Field, field, note, nothing},
+        parts::{Field, empty_message, field, note},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::extract::Query;
 use http::StatusCode;
 use maud::{Markup, html};
 use okno_client::v1;
 
-async fn read(signed: &Signed, office: &str, day: &str) -> Shown<Vec<v1::Consultation>> {
+async fn read(signed: &SignedIn, office: &str, day: &str) -> PageResult<Vec<v1::Consultation>> {
     Ok(every!(
         signed.call,
         ListConsultationsRequest { office: office.to_owned(), day: day.to_owned() },
@@ -26,32 +26,32 @@ async fn read(signed: &Signed, office: &str, day: &str) -> Shown<Vec<v1::Consult
     ))
 }
 
-pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
     let l = signed.l;
-    let office = office(&signed, &ask)?;
+    let office = office(&signed, &query)?;
     let today = time::today(office.utc_offset_minutes);
-    let day = if ask.day.is_empty() { Some(today) } else { time::typed(&ask.day) };
-    let shown = day.map_or_else(|| ask.day.clone(), |day| time::day(&day.to_string()));
+    let day = if query.day.is_empty() { Some(today) } else { time::parse_date(&query.day) };
+    let day_text = day.map_or_else(|| query.day.clone(), |day| time::day(&day.to_string()));
     let list = match day {
         None => note(l, false, l.t("Введите дату вида 22.12.2026", "Type a date such as 22.12.2026")),
         Some(day) => match read(&signed, &office.code, &day.to_string()).await {
-            Ok(found) if found.is_empty() => nothing(
+            Ok(found) if found.is_empty() => empty_message(
                 l.t("В этот день консультаций не записано", "No consultations were recorded on this day"),
             ),
             Ok(found) => table(&signed, office, &found).await?,
-            Err(trouble) if trouble.status == StatusCode::UNAUTHORIZED => return Err(trouble),
+            Err(error) if error.status == StatusCode::UNAUTHORIZED => return Err(error),
             // Render the rest of the page anyway, so that another day or tab can be chosen.
             Err(_) => {
-                let words =
+                let message =
                     ("Журнал консультаций сейчас недоступен", "The consultations cannot be shown now");
-                note(l, false, l.t(words.0, words.1))
+                note(l, false, l.t(message.0, message.1))
             }
         },
     };
     let content = html! {
         form.inline method="get" action="/head/consultations" {
             input type="hidden" name="office" value=(office.code);
-            (field(Field { name: "day", label: l.t("День", "Day"), value: &shown, digits: true, ..Field::default() }))
+            (field(Field { name: "day", label: l.t("День", "Day"), value: &day_text, digits: true, ..Field::default() }))
             button.second { (l.t("Показать", "Show")) }
         }
         (list)
@@ -59,7 +59,7 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     Ok(frame(&signed, office, l.t("Консультации", "Consultations"), content).await)
 }
 
-async fn table(signed: &Signed, office: &v1::Office, found: &[v1::Consultation]) -> Shown<Markup> {
+async fn table(signed: &SignedIn, office: &v1::Office, found: &[v1::Consultation]) -> PageResult<Markup> {
     let (l, visit) = (signed.l, &signed.visit);
     let (people, services) = tokio::try_join!(people(visit, &office.code), services(visit))?;
     Ok(html! {

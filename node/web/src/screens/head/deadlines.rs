@@ -1,14 +1,14 @@
 //! Lists the cases whose deadline has passed or is near, most urgent first.
 
-use super::{Ask, frame, office};
+use super::{StatsQuery, frame, office};
 use crate::{
-    error::Shown,
+    error::PageResult,
     screens::{
-        address,
         names::{named, services},
+        url_with,
     },
-    ui::{Language, counted, labels, parts::nothing, time},
-    visit::Signed,
+    ui::{Language, counted, labels, parts::empty_message, time},
+    visit::SignedIn,
 };
 use axum::extract::Query;
 use jiff::{ToSpan, civil::Date};
@@ -16,30 +16,30 @@ use maud::{Markup, html};
 use okno_client::v1::{self, case_filter};
 
 /// The choices for how many days ahead to list.
-const AHEAD: [i64; 4] = [0, 3, 7, 14];
+const DAYS_AHEAD: [i64; 4] = [0, 3, 7, 14];
 /// The maximum number of cases displayed. The page says so if there are more.
-const SHOWN: u32 = 200;
+const ROWS_MAX: u32 = 200;
 
-pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
     let l = signed.l;
-    let office = office(&signed, &ask)?;
+    let office = office(&signed, &query)?;
     let today = time::today(office.utc_offset_minutes);
-    let days = ask.days.parse().ok().filter(|days| AHEAD.contains(days)).unwrap_or(3);
+    let days = query.days.parse().ok().filter(|days| DAYS_AHEAD.contains(days)).unwrap_or(3);
     let filter = case_filter::DeadlineFilter {
         office: office.code.clone(),
         from: String::new(),
         to: (today + days.days()).to_string(),
     };
     let filter = v1::CaseFilter { by: Some(case_filter::By::Deadline(filter)) };
-    let request = v1::ListCasesRequest { filter: Some(filter), page_size: SHOWN, ..Default::default() };
+    let request = v1::ListCasesRequest { filter: Some(filter), page_size: ROWS_MAX, ..Default::default() };
     let (found, services) = tokio::try_join!(signed.call(request), services(&signed.visit))?;
     let content = html! {
         nav.choices aria-label=(l.t("На сколько дней вперёд", "How many days ahead")) {
-            @for ahead in AHEAD {
-                a href=(address("/head/deadlines", &[("office", &office.code), ("days", &ahead.to_string())])) aria-current=[(ahead == days).then_some("true")] { (choice(l, ahead)) }
+            @for ahead in DAYS_AHEAD {
+                a href=(url_with("/head/deadlines", &[("office", &office.code), ("days", &ahead.to_string())])) aria-current=[(ahead == days).then_some("true")] { (choice(l, ahead)) }
             }
         }
-        @if found.cases.is_empty() { (nothing(l.t("Таких дел нет", "There are no such cases"))) }
+        @if found.cases.is_empty() { (empty_message(l.t("Таких дел нет", "There are no such cases"))) }
         @else {
             table {
                 thead { tr { th { (l.t("Срок", "Due")) } th { (l.t("Дело", "Case")) } th { (l.t("Услуга", "Service")) } th { (l.t("Заявитель", "Applicant")) } th { (l.t("Состояние", "State")) } } }
@@ -47,13 +47,13 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
                     @let due = case.deadline.clone().unwrap_or_default();
                     @let number = if case.number.is_empty() { l.t("Открыть", "Open").to_owned() } else { labels::number(&case.number) };
                     tr {
-                        td { (time::day(&due.date)) " " (left(l, today, &due)) }
+                        td { (time::day(&due.date)) " " (days_left(l, today, &due)) }
                         th scope="row" { a href=(format!("/cases/{}", case.case_id)) { (number) } }
                         td { (named(&services, &case.service)) } td { (case.applicant) } td { (labels::case(l, case.state())) }
                     }
                 } }
             }
-            @if !found.next_page_token.is_empty() { p { (l.t("Показаны первые ", "These are the first ")) (SHOWN) (l.t(", самые срочные", ", the most urgent")) } }
+            @if !found.next_page_token.is_empty() { p { (l.t("Показаны первые ", "These are the first ")) (ROWS_MAX) (l.t(", самые срочные", ", the most urgent")) } }
         }
     };
     Ok(frame(&signed, office, l.t("Сроки дел", "Deadlines"), content).await)
@@ -68,7 +68,7 @@ fn choice(l: Language, days: i64) -> String {
 }
 
 /// Renders the days remaining until a deadline, or by how many days it is overdue.
-fn left(l: Language, today: Date, due: &v1::Deadline) -> Markup {
+fn days_left(l: Language, today: Date, due: &v1::Deadline) -> Markup {
     let Ok(date) = due.date.parse::<Date>() else { return html! {} };
     let days = (date - today).get_days();
     let count = u64::from(days.unsigned_abs());
@@ -93,7 +93,7 @@ mod tests {
     fn deadlines_are_told_in_days() {
         let today = jiff::civil::date(2026, 12, 23);
         let of = |date: &str| {
-            left(Language::Russian, today, &v1::Deadline { date: date.into(), ..Default::default() })
+            days_left(Language::Russian, today, &v1::Deadline { date: date.into(), ..Default::default() })
                 .into_string()
         };
         assert!(of("2026-12-23").contains("сегодня"));

@@ -1,12 +1,12 @@
 //! Early warnings (R-P4), such as a growing queue or missed deadlines. The most urgent appear at the top of a
 //! head's pages, and a separate page lists all of them with their cases.
 
-use super::{Ask, reports, surround};
+use super::{StatsQuery, layout, reports};
 use crate::{
-    error::Shown,
-    screens::address,
-    ui::{Language, labels, parts::nothing, time},
-    visit::{Signed, Visit},
+    error::PageResult,
+    screens::url_with,
+    ui::{Language, labels, parts::empty_message, time},
+    visit::{SignedIn, Visit},
 };
 use axum::extract::Query;
 use maud::{Markup, html};
@@ -14,9 +14,9 @@ use okno_client::v1::{self, TroubleKind};
 use std::time::Duration;
 
 /// The maximum number of warnings above a page, so that the page itself stays visible.
-const AT_TOP: usize = 3;
+const TOP_MAX: usize = 3;
 /// How long a page waits for the warnings. If they take longer, the page's refresh loads them later.
-const PATIENCE: Duration = Duration::from_millis(1_500);
+const LOAD_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 fn request(office: &str) -> v1::ListSignsRequest {
     v1::ListSignsRequest { office: office.to_owned(), ..Default::default() }
@@ -25,10 +25,10 @@ fn request(office: &str) -> v1::ListSignsRequest {
 /// Renders the warnings displayed above an office's pages. If `office` is empty, they cover all offices
 /// visible to the user.
 pub async fn top(visit: &Visit, office: &str) -> Markup {
-    let found = tokio::time::timeout(PATIENCE, visit.background(request(office))).await;
+    let found = tokio::time::timeout(LOAD_TIMEOUT, visit.background(request(office))).await;
     let l = visit.l;
     html! {
-        section #signs.unprinted aria-label=(l.t("Признаки проблем", "Signs of trouble")) data-refresh=(address("/head/signs/top", &[("office", office)])) {
+        section #signs.unprinted aria-label=(l.t("Признаки проблем", "Signs of trouble")) data-refresh=(url_with("/head/signs/top", &[("office", office)])) {
             @match found {
                 Ok(Ok(found)) => (first(l, office, &found)),
                 Ok(Err(trouble)) if trouble.status.is_client_error() => p.calm.unknown { (trouble.text) },
@@ -39,41 +39,41 @@ pub async fn top(visit: &Visit, office: &str) -> Markup {
 }
 
 /// Renders only the top warnings, which an open page fetches periodically.
-pub async fn part(visit: Visit, Query(ask): Query<Ask>) -> Shown<Markup> {
-    Ok(first(visit.l, &ask.office, &visit.background(request(&ask.office)).await?))
+pub async fn fragment(visit: Visit, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+    Ok(first(visit.l, &query.office, &visit.background(request(&query.office)).await?))
 }
 
 fn first(l: Language, office: &str, found: &v1::ListSignsResponse) -> Markup {
-    let all = address("/head/signs", &[("office", office)]);
+    let all = url_with("/head/signs", &[("office", office)]);
     html! {
         @if found.signs.is_empty() { p.calm { (l.t("Признаков проблем нет", "No signs of trouble")) } }
-        @for sign in found.signs.iter().take(AT_TOP) {
+        @for sign in found.signs.iter().take(TOP_MAX) {
             div.sign.urgent[sign.kind() == TroubleKind::Queue] {
                 p { a href=(all) { (sign.title) } @if office.is_empty() { (place(sign)) } }
                 p { (sign.grounds) }
             }
         }
-        @if found.signs.len() > AT_TOP { p { a href=(all) { (l.t("Все признаки: ", "All signs: ")) (found.total) } } }
+        @if found.signs.len() > TOP_MAX { p { a href=(all) { (l.t("Все признаки: ", "All signs: ")) (found.total) } } }
     }
 }
 
-fn place(sign: &v1::TroubleSign) -> Markup {
-    html! { @if !sign.office_name.is_empty() { " " small { (sign.office_name) } } }
+fn place(warning: &v1::TroubleSign) -> Markup {
+    html! { @if !warning.office_name.is_empty() { " " small { (warning.office_name) } } }
 }
 
-pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(reports::READERS)?;
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+    signed.require_role(reports::READERS)?;
     let l = signed.l;
-    let found = signed.call(request(&ask.office)).await?;
+    let found = signed.call(request(&query.office)).await?;
     let title = l.t("Признаки проблем", "Signs of trouble");
     let content = html! {
-        @if found.signs.is_empty() { (nothing(l.t("Признаков проблем нет", "No signs of trouble"))) }
+        @if found.signs.is_empty() { (empty_message(l.t("Признаков проблем нет", "No signs of trouble"))) }
         @for sign in &found.signs {
             section.sign.urgent[sign.kind() == TroubleKind::Queue] {
                 h2 { (sign.title) (place(sign)) }
                 p { (sign.grounds) }
                 (cases(&signed, sign))
-                @if let Some((opens, words)) = figures(&signed, sign, &ask.office) { p { a href=(opens) { (words) } } }
+                @if let Some((opens, words)) = statistics_link(&signed, sign, &query.office) { p { a href=(opens) { (words) } } }
             }
         }
         @if found.total as usize > found.signs.len() { p { (l.t("Показаны самые срочные; всего их ", "These are the most urgent of ")) (found.total) } }
@@ -82,21 +82,21 @@ pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
             "Queues, deadlines, authorities' answers, refusals and drafts are watched. A sign appears only when chance does not explain a change.",
         )) } }
     };
-    Ok(surround(&signed, &ask.office, title, html! { (title) }, html! {}, content))
+    Ok(layout(&signed, &query.office, title, html! { (title) }, html! {}, content))
 }
 
-fn cases(signed: &Signed, sign: &v1::TroubleSign) -> Markup {
+fn cases(signed: &SignedIn, warning: &v1::TroubleSign) -> Markup {
     let l = signed.l;
-    let day = match sign.kind() {
+    let day = match warning.kind() {
         TroubleKind::Deadlines => l.t("Срок", "Due"),
         TroubleKind::Authority => l.t("Запрос направлен", "Asked on"),
         TroubleKind::Refusals => l.t("Отказ готов", "Refusal ready on"),
         _ => l.t("Открыто", "Opened on"),
     };
-    html! { @if !sign.cases.is_empty() {
+    html! { @if !warning.cases.is_empty() {
         table {
             thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Услуга", "Service")) } th { (day) } } }
-            tbody { @for case in &sign.cases {
+            tbody { @for case in &warning.cases {
                 @let number = if case.case_number.is_empty() { l.t("Черновик", "Draft").to_owned() } else { labels::number(&case.case_number) };
                 tr {
                     th scope="row" { @if signed.is("head") { a href=(format!("/cases/{}", case.case_id)) { (number) } } @else { (number) } }
@@ -104,29 +104,34 @@ fn cases(signed: &Signed, sign: &v1::TroubleSign) -> Markup {
                 }
             } }
         }
-        @if sign.cases_total as usize > sign.cases.len() { p { small { (l.t("Показаны самые ранние; всего дел: ", "These are the earliest of ")) (sign.cases_total) } } }
+        @if warning.cases_total as usize > warning.cases.len() { p { small { (l.t("Показаны самые ранние; всего дел: ", "These are the earliest of ")) (warning.cases_total) } } }
     } }
 }
 
 /// Returns the URL and label of the page with the statistics behind a warning, if there is one.
-fn figures(signed: &Signed, sign: &v1::TroubleSign, asked: &str) -> Option<(String, &'static str)> {
+fn statistics_link(
+    signed: &SignedIn,
+    warning: &v1::TroubleSign,
+    selected_office: &str,
+) -> Option<(String, &'static str)> {
     let l = signed.l;
-    let office = ("office", if sign.office.is_empty() { asked } else { &sign.office });
+    let office = ("office", if warning.office.is_empty() { selected_office } else { &warning.office });
     let weeks = |report: &str, by: &str, column: &str| {
-        let asks = [office, ("period", "weeks"), ("by", "week"), (by, &sign.subject), ("column", column)];
-        address(&format!("/head/reports/{report}"), &asks)
+        let params =
+            [office, ("period", "weeks"), ("by", "week"), (by, &warning.subject), ("column", column)];
+        url_with(&format!("/head/reports/{report}"), &params)
     };
-    Some(match sign.kind() {
+    Some(match warning.kind() {
         TroubleKind::Queue if signed.is("head") => (
-            address("/head", &[office]),
+            url_with("/head", &[office]),
             l.t("Кто ждёт и какие окна работают", "Who waits, and which windows work"),
         ),
         TroubleKind::Queue => (
-            address("/head/reports/waits", &[office, ("period", "today"), ("by", "hour")]),
+            url_with("/head/reports/waits", &[office, ("period", "today"), ("by", "hour")]),
             l.t("Ожидание сегодня по часам", "Today's waits by hour"),
         ),
         TroubleKind::Deadlines if signed.is("head") => (
-            address("/head/deadlines", &[office, ("days", "14")]),
+            url_with("/head/deadlines", &[office, ("days", "14")]),
             l.t("Все ближайшие сроки", "All deadlines ahead"),
         ),
         TroubleKind::Authority => (

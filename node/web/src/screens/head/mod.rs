@@ -14,11 +14,11 @@ mod reports;
 mod statistics;
 
 use crate::{
-    error::Shown,
-    screens::address,
+    error::PageResult,
+    screens::url_with,
     server::App,
     ui::{page, parts::choice},
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{Router, routing::get};
 use maud::{Markup, html};
@@ -29,7 +29,7 @@ use std::sync::Arc;
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/head", get(now::show))
-        .route("/head/now", get(now::part))
+        .route("/head/now", get(now::fragment))
         .route("/head/period", get(statistics::show))
         .route("/head/period.csv", get(statistics::download))
         .route(ratings::PATH, get(ratings::show))
@@ -37,14 +37,14 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/head/deadlines", get(deadlines::show))
         .route("/head/consultations", get(consultations::show))
         .route("/head/signs", get(early_warnings::show))
-        .route("/head/signs/top", get(early_warnings::part))
+        .route("/head/signs/top", get(early_warnings::fragment))
         .merge(reports::routes())
 }
 
 /// The query parameters shared by the statistics pages.
 #[derive(Debug, Clone, Deserialize, Default)]
 #[serde(default)]
-struct Ask {
+struct StatsQuery {
     /// The office's code. If empty, it is the office where the head is working now.
     office: String,
     /// The name of a [`period::Period`].
@@ -58,16 +58,16 @@ struct Ask {
 
 /// Returns the selected office, or the current one if the user does not work in the selected one. Fails
 /// unless the user is a head.
-fn office<'a>(signed: &'a Signed, ask: &Ask) -> Shown<&'a v1::Office> {
-    signed.needs(&["head"])?;
-    match signed.me.works_in.iter().find(|office| office.code == ask.office) {
+fn office<'a>(signed: &'a SignedIn, query: &StatsQuery) -> PageResult<&'a v1::Office> {
+    signed.require_role(&["head"])?;
+    match signed.me.works_in.iter().find(|office| office.code == query.office) {
         Some(office) => Ok(office),
         None => signed.office(),
     }
 }
 
 /// Wraps content in a statistics page for one office, with a selector for the head's other offices.
-async fn frame(signed: &Signed, office: &v1::Office, title: &str, content: Markup) -> Markup {
+async fn frame(signed: &SignedIn, office: &v1::Office, title: &str, content: Markup) -> Markup {
     let l = signed.l;
     let path = signed.visit.path.split('?').next().unwrap_or_default();
     let offices = signed.me.works_in.iter().map(|own| (own.code.as_str(), own.name.as_str()));
@@ -80,18 +80,18 @@ async fn frame(signed: &Signed, office: &v1::Office, title: &str, content: Marku
         }
         (content)
     };
-    let signs = early_warnings::top(&signed.visit, &office.code).await;
-    surround(signed, &office.code, title, html! { (title) " · " (office.name) }, signs, content)
+    let warnings = early_warnings::top(&signed.visit, &office.code).await;
+    layout(signed, &office.code, title, html! { (title) " · " (office.name) }, warnings, content)
 }
 
 /// Wraps content with the heading, the tabs of the statistics pages and the early warnings. Users who are not
 /// heads get only the region-wide tabs.
-fn surround(
-    signed: &Signed,
+fn layout(
+    signed: &SignedIn,
     office: &str,
     title: &str,
     heading: Markup,
-    signs: Markup,
+    warnings: Markup,
     content: Markup,
 ) -> Markup {
     let l = signed.l;
@@ -114,10 +114,10 @@ fn surround(
         h1.figures { (heading) }
         nav.tabs.unprinted aria-label=(l.t("Показатели", "Figures")) {
             @for (page, words) in pages {
-                a href=(address(page, &[("office", office)])) aria-current=[here(page).then_some("page")] { (words) }
+                a href=(url_with(page, &[("office", office)])) aria-current=[here(page).then_some("page")] { (words) }
             }
         }
-        (signs)
+        (warnings)
         (content)
     };
     page::full(signed, title, content)

@@ -1,37 +1,37 @@
 //! The office's current state: who is waiting, what each window is doing and how each officer is performing.
 
-use super::{Ask, frame, office};
+use super::{StatsQuery, frame, office};
 use crate::{
-    error::Shown,
+    error::PageResult,
     screens::{
-        address,
         lists::every,
         names::{Names, named, people},
+        url_with,
     },
-    ui::{Language, labels, parts::nothing, time},
-    visit::{Signed, Visit},
+    ui::{Language, labels, parts::empty_message, time},
+    visit::{SignedIn, Visit},
 };
 use axum::extract::Query;
 use maud::{Markup, html};
 use okno_client::v1::{self, DeskState, TicketState};
 
-pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    let office = office(&signed, &ask)?;
-    let now = draw(&signed.visit, office).await?;
-    let again = address("/head/now", &[("office", &office.code)]);
-    let content = html! { div #now data-refresh=(again) { (now) } };
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+    let office = office(&signed, &query)?;
+    let now = render(&signed.visit, office).await?;
+    let refresh_url = url_with("/head/now", &[("office", &office.code)]);
+    let content = html! { div #now data-refresh=(refresh_url) { (now) } };
     Ok(frame(&signed, office, signed.l.t("Сейчас", "Now"), content).await)
 }
 
 /// Renders only the page's content, for periodic refresh. It uses background calls, so an idle session still
 /// expires.
-pub async fn part(visit: Visit, Query(ask): Query<Ask>) -> Shown<Markup> {
+pub async fn fragment(visit: Visit, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
     let office =
-        visit.background(v1::GetOfficeRequest { code: ask.office, ..Default::default() }).await?.office;
-    draw(&visit, &office.unwrap_or_default()).await
+        visit.background(v1::GetOfficeRequest { code: query.office, ..Default::default() }).await?.office;
+    render(&visit, &office.unwrap_or_default()).await
 }
 
-async fn draw(visit: &Visit, office: &v1::Office) -> Shown<Markup> {
+async fn render(visit: &Visit, office: &v1::Office) -> PageResult<Markup> {
     let code = || office.code.clone();
     let day = time::today(office.utc_offset_minutes).to_string();
     let desks = v1::ListDesksRequest { office: code(), ..Default::default() };
@@ -40,7 +40,11 @@ async fn draw(visit: &Visit, office: &v1::Office) -> Shown<Markup> {
         v1::GetQueueStatisticsRequest { office: code(), from: day.clone(), to: day, ..Default::default() };
     let waiting = async {
         let states = || vec![TicketState::Waiting.into()];
-        Shown::Ok(every!(visit.background, ListTicketsRequest { office: code(), states: states() }, tickets))
+        PageResult::Ok(every!(
+            visit.background,
+            ListTicketsRequest { office: code(), states: states() },
+            tickets
+        ))
     };
     let (desks, settings, today, people, mut waiting) = tokio::try_join!(
         visit.background(desks),
@@ -87,7 +91,7 @@ impl Now<'_> {
             (self.cards(late.len()))
             section {
                 h2 { (l.t("Ждут дольше нормы", "Waiting beyond the norm")) " (" (self.norm) " " (l.t("мин", "min")) ") " span.count { (late.len()) } }
-                @if late.is_empty() { (nothing(l.t("Никто не ждёт дольше нормы", "Nobody waits beyond the norm"))) }
+                @if late.is_empty() { (empty_message(l.t("Никто не ждёт дольше нормы", "Nobody waits beyond the norm"))) }
                 @else { (self.late(&late)) }
             }
             section { h2 { (l.t("Окна", "Windows")) } (self.windows()) }
@@ -139,7 +143,7 @@ impl Now<'_> {
     fn windows(&self) -> Markup {
         let l = self.l;
         if self.desks.is_empty() {
-            return nothing(l.t("В офисе нет окон", "The office has no windows"));
+            return empty_message(l.t("В офисе нет окон", "The office has no windows"));
         }
         html! {
             table {
@@ -158,7 +162,7 @@ impl Now<'_> {
 
     fn state(&self, desk: &v1::Desk) -> Markup {
         let l = self.l;
-        let words = match desk.state() {
+        let label = match desk.state() {
             DeskState::Open if desk.ticket.is_none() && !desk.unattended => {
                 l.t("Открыто, свободно", "Open, free")
             }
@@ -167,7 +171,7 @@ impl Now<'_> {
             DeskState::Closed | DeskState::Unspecified => l.t("Закрыто", "Closed"),
         };
         html! {
-            (words) (self.clock(desk.break_until.as_ref().filter(|_| desk.state() == DeskState::Break)))
+            (label) (self.clock(desk.break_until.as_ref().filter(|_| desk.state() == DeskState::Break)))
             @if desk.unattended { " " span.tag.bad { (l.t("компьютер не отвечает", "computer lost")) } }
         }
     }
@@ -182,7 +186,7 @@ impl Now<'_> {
         officers.sort_by_key(|id| named(&self.people, id));
         officers.dedup();
         if officers.is_empty() {
-            return nothing(l.t("Сегодня ещё никто не принимал", "Nobody has worked yet today"));
+            return empty_message(l.t("Сегодня ещё никто не принимал", "Nobody has worked yet today"));
         }
         html! {
             table {

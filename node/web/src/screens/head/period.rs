@@ -1,6 +1,6 @@
 //! The range of days that statistics cover.
 
-use super::Ask;
+use super::StatsQuery;
 use crate::ui::{Language, time};
 use jiff::{ToSpan, civil::Date};
 
@@ -24,9 +24,9 @@ pub const CHOICES: [(&str, &str, &str); 7] = [
 
 /// Returns the name of the requested period. Dates without a name imply a custom period, and the default is
 /// today.
-pub fn name(ask: &Ask) -> &str {
-    match ask.period.as_str() {
-        "" if ask.from.is_empty() => "today",
+pub fn name(query: &StatsQuery) -> &str {
+    match query.period.as_str() {
+        "" if query.from.is_empty() => "today",
         "" => "own",
         name => name,
     }
@@ -35,10 +35,10 @@ pub fn name(ask: &Ask) -> &str {
 impl Period {
     /// Resolves the requested period relative to `today`. Returns `None` if custom dates are missing, invalid
     /// or in the wrong order.
-    pub fn of(ask: &Ask, today: Date) -> Option<Self> {
+    pub fn of(query: &StatsQuery, today: Date) -> Option<Self> {
         let monday = today - i64::from(today.weekday().to_monday_zero_offset()).days();
         let first = today.first_of_month();
-        let (from, to) = match name(ask) {
+        let (from, to) = match name(query) {
             "today" => (today, today),
             "yesterday" => (today - 1.day(), today - 1.day()),
             "week" => (monday, today),
@@ -49,15 +49,15 @@ impl Period {
             "year" => (today.first_of_year(), today),
             "last-year" => (today.first_of_year() - 1.year(), today.first_of_year() - 1.day()),
             _ => {
-                let from = time::typed(&ask.from)?;
-                (from, if ask.to.trim().is_empty() { from } else { time::typed(&ask.to)? })
+                let from = time::parse_date(&query.from)?;
+                (from, if query.to.trim().is_empty() { from } else { time::parse_date(&query.to)? })
             }
         };
         (from <= to).then_some(Self { from, to })
     }
 
     /// Formats the period, e.g. `21.12.2026 – 23.12.2026`, with a note if it includes today.
-    pub fn words(&self, l: Language, today: Date) -> String {
+    pub fn label(&self, l: Language, today: Date) -> String {
         let day = |date: Date| time::day(&date.to_string());
         let days = if self.from == self.to {
             day(self.from)
@@ -79,8 +79,13 @@ mod tests {
         // A Wednesday.
         let today = date(2026, 12, 23);
         let of = |period: &str, from: &str, to: &str| {
-            let ask = Ask { period: period.into(), from: from.into(), to: to.into(), ..Ask::default() };
-            Period::of(&ask, today).map(|period| (period.from.to_string(), period.to.to_string()))
+            let query = StatsQuery {
+                period: period.into(),
+                from: from.into(),
+                to: to.into(),
+                ..StatsQuery::default()
+            };
+            Period::of(&query, today).map(|period| (period.from.to_string(), period.to.to_string()))
         };
         let days = |from: &str, to: &str| Some((from.to_owned(), to.to_owned()));
         assert_eq!(of("", "", ""), days("2026-12-23", "2026-12-23"));

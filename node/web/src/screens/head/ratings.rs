@@ -2,18 +2,18 @@
 //! federal monitoring system.
 
 use super::{
-    Ask, frame, office,
+    StatsQuery, frame, office,
     period::{self, CHOICES, Period},
 };
 use crate::{
-    error::{Shown, Trouble},
-    screens::{address, ratings::CRITERIA},
+    error::{PageError, PageResult},
+    screens::{ratings::CRITERIA, url_with},
     ui::{
         Language,
-        parts::{Field, field, note, nothing},
+        parts::{Field, empty_message, field, note},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::extract::Query;
 use maud::{Markup, html};
@@ -24,25 +24,25 @@ pub const PATH: &str = "/head/marks";
 /// Formats the mean rating of a criterion from the count of each score, or a dash if there are no ratings.
 fn mean(l: Language, criterion: Option<&v1::CriterionTally>) -> String {
     let counts = criterion.map_or(&[][..], |criterion| &criterion.counts);
-    let sum: u64 = (1..).zip(counts).map(|(mark, count)| mark * count).sum();
+    let sum: u64 = (1..).zip(counts).map(|(score, count)| score * count).sum();
     match counts.iter().sum::<u64>() {
         0 => "—".to_owned(),
         count => format!("{:.2}", sum as f64 / count as f64).replace('.', l.t(",", ".")),
     }
 }
 
-pub async fn show(signed: Signed, Query(mut ask): Query<Ask>) -> Shown<Markup> {
+pub async fn show(signed: SignedIn, Query(mut query): Query<StatsQuery>) -> PageResult<Markup> {
     let l = signed.l;
-    let office = office(&signed, &ask)?;
-    if ask.period.is_empty() && ask.from.is_empty() {
-        "month".clone_into(&mut ask.period);
+    let office = office(&signed, &query)?;
+    if query.period.is_empty() && query.from.is_empty() {
+        "month".clone_into(&mut query.period);
     }
     let today = time::today(office.utc_offset_minutes);
-    let wrong = l.t(
+    let invalid = l.t(
         "Нужны две даты, например 01.12.2026 и 31.12.2026",
         "Two dates, such as 01.12.2026 and 31.12.2026",
     );
-    let period = Period::of(&ask, today).ok_or_else(|| Trouble::new(l, wrong))?;
+    let period = Period::of(&query, today).ok_or_else(|| PageError::new(l, invalid))?;
     let (from, to) = (period.from.to_string(), period.to.to_string());
     let request = v1::GetMarkSummaryRequest {
         read: None,
@@ -66,8 +66,8 @@ pub async fn show(signed: Signed, Query(mut ask): Query<Ask>) -> Shown<Markup> {
     let content = html! {
         nav.choices aria-label=(l.t("Период", "Period")) {
             @for (name, russian, english) in CHOICES.into_iter().filter(|(name, ..)| *name != "own") {
-                a href=(address(PATH, &[("office", &office.code), ("period", name)]))
-                    aria-current=[(name == period::name(&ask)).then_some("true")] { (l.t(russian, english)) }
+                a href=(url_with(PATH, &[("office", &office.code), ("period", name)]))
+                    aria-current=[(name == period::name(&query)).then_some("true")] { (l.t(russian, english)) }
             }
         }
         form.inline method="get" action=(PATH) {
@@ -77,7 +77,7 @@ pub async fn show(signed: Signed, Query(mut ask): Query<Ask>) -> Shown<Markup> {
             button.second { (l.t("Показать", "Show")) }
         }
         dl.cards { @for (words, count) in cards { div { dt { (words) } dd { (count) } } } }
-        @if total.cases == 0 { (nothing(l.t("За эти дни оценок нет", "There are no marks of these days"))) }
+        @if total.cases == 0 { (empty_message(l.t("За эти дни оценок нет", "There are no marks of these days"))) }
         @else if total.criteria.is_empty() { (note(l, false, few)) }
         @else {
             h2 #by-criterion { (l.t("По критериям", "By criterion")) }

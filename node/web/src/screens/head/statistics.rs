@@ -1,23 +1,23 @@
 //! Queue statistics for a period, as charts, tables and a CSV download.
 
 use super::{
-    Ask,
+    StatsQuery,
     chart::{self, Bar},
     csv, frame, office,
     period::{self, Period},
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     screens::{
-        address,
         names::{Names, named, people, services},
+        url_with,
     },
     ui::{
         Language,
-        parts::{Field, field, note, nothing},
+        parts::{Field, empty_message, field, note},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     extract::Query,
@@ -94,29 +94,29 @@ fn span(hour: &str) -> String {
     hour.parse::<u8>().map_or_else(|_| hour.to_owned(), |from| format!("{from:02}–{:02}", from + 1))
 }
 
-fn of_ms(ms: u64) -> f64 {
+fn ms_to_minutes(ms: u64) -> f64 {
     std::time::Duration::from_millis(ms).as_secs_f64() / 60.0
 }
 
 /// Formats milliseconds as minutes with one decimal place, or as a dash if nothing was measured.
 pub fn minutes(l: Language, ms: Option<u64>) -> String {
     let Some(ms) = ms else { return "—".to_owned() };
-    let text = format!("{:.1}", of_ms(ms));
+    let text = format!("{:.1}", ms_to_minutes(ms));
     if l == Language::English { text } else { text.replace('.', ",") }
 }
 
 /// A breakdown of the statistics by one dimension: the dimension's title, and the name and tally of each row.
-type Part = (&'static str, Vec<(String, QueueTally)>);
+type Breakdown = (&'static str, Vec<(String, QueueTally)>);
 
-struct Figures {
+struct Statistics {
     period: Period,
     /// The waiting time target, in minutes.
     norm: u32,
     all: QueueTally,
-    parts: Vec<Part>,
+    breakdowns: Vec<Breakdown>,
 }
 
-async fn read(signed: &Signed, office: &v1::Office, period: Period) -> Shown<Figures> {
+async fn read(signed: &SignedIn, office: &v1::Office, period: Period) -> PageResult<Statistics> {
     let (l, visit) = (signed.l, &signed.visit);
     let request = v1::GetQueueStatisticsRequest {
         office: office.code.clone(),
@@ -139,11 +139,11 @@ async fn read(signed: &Signed, office: &v1::Office, period: Period) -> Shown<Fig
         rows
     };
     let hours = found.hours.iter().map(|(hour, tally)| (span(hour), *tally)).collect();
-    Ok(Figures {
+    Ok(Statistics {
         period,
         norm: settings.settings.unwrap_or_default().norm_minutes(),
         all: found.all.unwrap_or_default(),
-        parts: vec![
+        breakdowns: vec![
             (l.t("Час, в который взят талон", "Hour in which the ticket was taken"), hours),
             (l.t("Услуга", "Service"), of(&found.services, &services)),
             (l.t("Специалист", "Officer"), of(&found.officers, &people)),
@@ -152,70 +152,70 @@ async fn read(signed: &Signed, office: &v1::Office, period: Period) -> Shown<Fig
     })
 }
 
-fn chosen(signed: &Signed, office: &v1::Office, ask: &Ask) -> Shown<Period> {
+fn chosen(signed: &SignedIn, office: &v1::Office, query: &StatsQuery) -> PageResult<Period> {
     let l = signed.l;
-    Period::of(ask, time::today(office.utc_offset_minutes)).ok_or_else(|| {
-        let words = l.t(
+    Period::of(query, time::today(office.utc_offset_minutes)).ok_or_else(|| {
+        let message = l.t(
             "Введите даты вида 01.12.2026, первая не позже второй",
             "Type dates such as 01.12.2026, the earlier one first",
         );
-        Trouble::new(l, words)
+        PageError::new(l, message)
     })
 }
 
-pub async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
+pub async fn show(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
     let l = signed.l;
-    let office = office(&signed, &ask)?;
+    let office = office(&signed, &query)?;
     let today = time::today(office.utc_offset_minutes);
-    let figures = match chosen(&signed, office, &ask) {
+    let statistics = match chosen(&signed, office, &query) {
         Ok(period) => read(&signed, office, period).await,
-        Err(trouble) => Err(trouble),
+        Err(error) => Err(error),
     };
-    let figures = match figures {
-        Ok(figures) => figures.page(l, office, today),
+    let statistics = match statistics {
+        Ok(statistics) => statistics.page(l, office, today),
         // Show a refusal inline, so that the period selector stays visible and another period can be tried.
-        Err(trouble) if trouble.status == StatusCode::UNPROCESSABLE_ENTITY => note(l, false, &trouble.text),
-        Err(trouble) => return Err(trouble),
+        Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => note(l, false, &error.text),
+        Err(error) => return Err(error),
     };
     let content = html! {
-        (choices(l, office, &ask))
-        (figures)
+        (choices(l, office, &query))
+        (statistics)
     };
     Ok(frame(&signed, office, l.t("За период", "Of a period"), content).await)
 }
 
-fn choices(l: Language, office: &v1::Office, ask: &Ask) -> Markup {
-    let now = period::name(ask);
+fn choices(l: Language, office: &v1::Office, query: &StatsQuery) -> Markup {
+    let now = period::name(query);
     html! {
         nav.choices.unprinted aria-label=(l.t("Период", "Period")) {
             @for (name, ru, en) in period::CHOICES {
                 @if name != "own" {
-                    a href=(address("/head/period", &[("office", &office.code), ("period", name)])) aria-current=[(name == now).then_some("true")] { (l.t(ru, en)) }
+                    a href=(url_with("/head/period", &[("office", &office.code), ("period", name)])) aria-current=[(name == now).then_some("true")] { (l.t(ru, en)) }
                 }
             }
         }
         form.inline.unprinted method="get" action="/head/period" {
             input type="hidden" name="office" value=(office.code);
-            (field(Field { name: "from", label: l.t("С", "From"), value: &ask.from, digits: true, ..Field::default() }))
-            (field(Field { name: "to", label: l.t("По", "To"), value: &ask.to, digits: true, ..Field::default() }))
+            (field(Field { name: "from", label: l.t("С", "From"), value: &query.from, digits: true, ..Field::default() }))
+            (field(Field { name: "to", label: l.t("По", "To"), value: &query.to, digits: true, ..Field::default() }))
             button.second { (l.t("Показать", "Show")) }
             small { (l.t("Например, 01.12.2026", "For instance 01.12.2026")) }
         }
     }
 }
 
-impl Figures {
+impl Statistics {
     fn page(&self, l: Language, office: &v1::Office, today: Date) -> Markup {
         let Period { from, to } = self.period;
         let file = [("office", office.code.as_str()), ("from", &from.to_string()), ("to", &to.to_string())];
         html! {
-            h2 { (self.period.words(l, today)) }
+            h2 { (self.period.label(l, today)) }
             @if self.all.visits + self.all.consultations == 0 {
-                (nothing(l.t("За эти дни посетителей не было", "There were no visitors on these days")))
+                (empty_message(l.t("За эти дни посетителей не было", "There were no visitors on these days")))
             } @else {
                 // The `target` attribute makes the browser follow the link instead of the script, because the
                 // response is a file.
-                p.unprinted { a.button href=(address("/head/period.csv", &file)) target="_self" { (l.t("Скачать для Excel", "Download for Excel")) } }
+                p.unprinted { a.button href=(url_with("/head/period.csv", &file)) target="_self" { (l.t("Скачать для Excel", "Download for Excel")) } }
                 (self.markup(l))
             }
         }
@@ -224,8 +224,8 @@ impl Figures {
     fn markup(&self, l: Language) -> Markup {
         html! {
             dl.cards { @for column in &COLUMNS { div { dt { (column.title(l)) } dd { ((column.value)(l, &self.all)) } } } }
-            @if let Some((_, hours)) = self.parts.first() { (self.charts(l, hours)) }
-            @for (title, rows) in &self.parts {
+            @if let Some((_, hours)) = self.breakdowns.first() { (self.charts(l, hours)) }
+            @for (title, rows) in &self.breakdowns {
                 @if !rows.is_empty() {
                     h2 { (title) }
                     div.wide tabindex="0" role="region" aria-label=(title) {
@@ -248,15 +248,16 @@ impl Figures {
             .map(|(hour, tally)| Bar {
                 label: hour.clone(),
                 value: f64::from(tally.visits),
-                shown: tally.visits.to_string(),
+                value_label: tally.visits.to_string(),
                 bad: false,
             })
             .collect();
         let waits: Vec<Bar> = hours
             .iter()
             .filter_map(|(hour, tally)| {
-                let (value, shown) = (of_ms(tally.wait_average_ms?), minutes(l, tally.wait_average_ms));
-                Some(Bar { label: hour.clone(), value, shown, bad: value > norm })
+                let (value, shown) =
+                    (ms_to_minutes(tally.wait_average_ms?), minutes(l, tally.wait_average_ms));
+                Some(Bar { label: hour.clone(), value, value_label: shown, bad: value > norm })
             })
             .collect();
         let line = format!("{} {} {}", l.t("Норма:", "Norm:"), self.norm, l.t("мин", "min"));
@@ -269,11 +270,12 @@ impl Figures {
     }
 }
 
-pub async fn download(signed: Signed, Query(ask): Query<Ask>) -> Shown<Response> {
+pub async fn download(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Response> {
     let l = signed.l;
-    let office = office(&signed, &ask)?;
-    let figures = read(&signed, office, chosen(&signed, office, &ask)?).await?;
-    let (from, to) = (time::day(&figures.period.from.to_string()), time::day(&figures.period.to.to_string()));
+    let office = office(&signed, &query)?;
+    let statistics = read(&signed, office, chosen(&signed, office, &query)?).await?;
+    let (from, to) =
+        (time::day(&statistics.period.from.to_string()), time::day(&statistics.period.to.to_string()));
     let titles = [
         l.t("Офис", "Office"),
         l.t("С", "From"),
@@ -288,14 +290,15 @@ pub async fn download(signed: Signed, Query(ask): Query<Ask>) -> Shown<Response>
         csv::row(place.into_iter().chain(values))
     };
     let head = csv::row(titles.into_iter().chain(COLUMNS.iter().map(|column| column.title(l))));
-    let all = row(l.t("Всего", "All"), "", &figures.all);
-    let parts = figures
-        .parts
+    let all = row(l.t("Всего", "All"), "", &statistics.all);
+    let breakdowns = statistics
+        .breakdowns
         .iter()
         .flat_map(|(part, rows)| rows.iter().map(move |(name, tally)| (*part, name, tally)));
-    let text =
-        csv::file([head, all].into_iter().chain(parts.map(|(part, name, tally)| row(part, name, tally))));
-    let name = format!("okno-{}-{}-{}.csv", office.code, figures.period.from, figures.period.to);
+    let text = csv::file(
+        [head, all].into_iter().chain(breakdowns.map(|(part, name, tally)| row(part, name, tally))),
+    );
+    let name = format!("okno-{}-{}-{}.csv", office.code, statistics.period.from, statistics.period.to);
     let headers = [
         (header::CONTENT_TYPE, "text/csv; charset=utf-8".to_owned()),
         // Office codes contain only letters, digits, dots and hyphens, so the name needs no escaping.

@@ -1,9 +1,9 @@
 //! The kiosk screens for choosing a service and a priority category. Each screen has few choices, so long
 //! lists get topics and a search.
 
-use super::{Place, keys, screen, tile};
+use super::{KioskOffice, keys, screen, tile};
 use crate::{
-    error::Shown,
+    error::PageResult,
     server::App,
     ui::{Language, parts::request},
     visit::Device,
@@ -30,7 +30,7 @@ pub fn routes() -> Router<Arc<App>> {
 
 #[derive(Deserialize, Default)]
 #[serde(default)]
-struct Ask {
+struct ChoiceQuery {
     /// The selected topic. If it is empty, the top-level list is displayed.
     topic: String,
     /// The number of choices already displayed on previous screens.
@@ -39,7 +39,7 @@ struct Ask {
 }
 
 /// Fetches the services that currently accept applications, ordered by code.
-async fn active(device: &Device) -> Shown<Vec<v1::Service>> {
+async fn active(device: &Device) -> PageResult<Vec<v1::Service>> {
     let mut request = v1::ListServicesRequest { page_size: PAGE, ..Default::default() };
     let mut services = Vec::new();
     loop {
@@ -88,19 +88,19 @@ fn choice(l: Language, service: &v1::Service) -> Markup {
 
 /// Renders the hidden "apply" purpose sent with every service. A visitor who finds no service gets a ticket
 /// with this purpose alone.
-fn applying() -> Markup {
+fn apply_purpose_field() -> Markup {
     html! { input type="hidden" name="purpose" value=(i32::from(VisitPurpose::Apply)); }
 }
 
-async fn services(device: Device, Query(ask): Query<Ask>) -> Shown<Markup> {
+async fn services(device: Device, Query(ask): Query<ChoiceQuery>) -> PageResult<Markup> {
     let l = device.l;
-    let (place, services) = tokio::try_join!(Place::of(&device), active(&device))?;
+    let (place, services) = tokio::try_join!(KioskOffice::of(&device), active(&device))?;
     let topics = topics(l, &services, &place.settings.groups);
     let topic = topics.iter().find(|topic| topic.name == ask.topic);
     let tiles: Vec<Markup> = match topic {
         Some(topic) => topic.services.iter().map(|service| choice(l, service)).collect(),
         None if services.len() <= CHOICES_MAX => services.iter().map(|service| choice(l, service)).collect(),
-        None => topics.iter().map(|topic| about(l, topic)).collect(),
+        None => topics.iter().map(|topic| topic_tile(l, topic)).collect(),
     };
     let more = tiles.len() > ask.after + CHOICES_MAX;
     let address = |after: usize| {
@@ -114,7 +114,7 @@ async fn services(device: Device, Query(ask): Query<Ask>) -> Shown<Markup> {
         (None, 0) => "/kiosk".to_owned(),
     };
     let content = place.form(html! {
-        (applying())
+        (apply_purpose_field())
         div.tiles {
             @for tile in tiles.into_iter().skip(ask.after).take(CHOICES_MAX) { (tile) }
             @if more {
@@ -132,7 +132,7 @@ async fn services(device: Device, Query(ask): Query<Ask>) -> Shown<Markup> {
 
 /// Renders a topic's button, which lists its services. A topic with a single service becomes that service's
 /// button.
-fn about(l: Language, topic: &Topic<'_>) -> Markup {
+fn topic_tile(l: Language, topic: &Topic<'_>) -> Markup {
     if let [service] = topic.services[..] {
         return choice(l, service);
     }
@@ -141,27 +141,27 @@ fn about(l: Language, topic: &Topic<'_>) -> Markup {
     html! { a.tile href={ "/kiosk/services?" (query) } { (tile(topic.name, &names.join(" · "))) } }
 }
 
-async fn search(device: Device, Query(ask): Query<Ask>) -> Shown<Markup> {
+async fn search(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<Markup> {
     let l = device.l;
-    let place = Place::of(&device).await?;
+    let place = KioskOffice::of(&device).await?;
     let question = l.t("Какая услуга нужна?", "Which service do you need?");
     let content = html! {
         form.search action="/kiosk/search" {
             label.unseen for="find" { (l.t("Слово из названия", "A word of its name")) }
-            input #find name="find" value=(ask.find) placeholder=(l.t("Например: паспорт", "Such as: passport")) inputmode="none"
+            input #find name="find" value=(query.find) placeholder=(l.t("Например: паспорт", "Such as: passport")) inputmode="none"
                 autocomplete="off" spellcheck="false" data-find="/kiosk/found" data-into="#found";
             (keys::letters(l))
         }
-        (place.form(html! { (applying()) div #found.tiles aria-live="polite" { (matches(&device, &ask.find).await?) } }))
+        (place.form(html! { (apply_purpose_field()) div #found.tiles aria-live="polite" { (matches(&device, &query.find).await?) } }))
     };
     Ok(screen(l, question, "/kiosk/services", content))
 }
 
-async fn found(device: Device, Query(ask): Query<Ask>) -> Shown<Markup> {
-    matches(&device, &ask.find).await
+async fn found(device: Device, Query(query): Query<ChoiceQuery>) -> PageResult<Markup> {
+    matches(&device, &query.find).await
 }
 
-async fn matches(device: &Device, typed: &str) -> Shown<Markup> {
+async fn matches(device: &Device, typed: &str) -> PageResult<Markup> {
     let l = device.l;
     if typed.trim().is_empty() {
         return Ok(html! {});
@@ -169,7 +169,7 @@ async fn matches(device: &Device, typed: &str) -> Shown<Markup> {
     let services = active(device).await?;
     let found: Vec<&v1::Service> = services
         .iter()
-        .filter(|service| has(text(l, service.name.as_ref()), typed))
+        .filter(|service| name_matches(text(l, service.name.as_ref()), typed))
         .take(FOUND_MAX)
         .collect();
     Ok(html! {
@@ -183,7 +183,7 @@ async fn matches(device: &Device, typed: &str) -> Shown<Markup> {
 
 /// Returns true if every typed word is a prefix of a word in `name`. The endings of longer words are ignored,
 /// so "справку" matches "Справка".
-fn has(name: &str, typed: &str) -> bool {
+fn name_matches(name: &str, typed: &str) -> bool {
     let words = |text: &str| -> Vec<String> {
         let text = text.to_lowercase().replace('ё', "е");
         text.split(|letter: char| !letter.is_alphanumeric())
@@ -206,9 +206,9 @@ struct Chosen {
     service: String,
 }
 
-async fn category(device: Device, Query(chosen): Query<Chosen>) -> Shown<Markup> {
+async fn category(device: Device, Query(chosen): Query<Chosen>) -> PageResult<Markup> {
     let l = device.l;
-    let place = Place::of(&device).await?;
+    let place = KioskOffice::of(&device).await?;
     let content = html! {
         form method="post" action="/kiosk/ticket" {
             (request())
@@ -217,7 +217,7 @@ async fn category(device: Device, Query(chosen): Query<Chosen>) -> Shown<Markup>
             div.tiles {
                 button.tile.first name="category" value="" { (tile(l.t("Нет", "No"), l.t("Общая очередь", "The common queue"))) }
                 @for code in place.categories() {
-                    button.tile name="category" value=(code) { (tile(people(l, code), "")) }
+                    button.tile name="category" value=(code) { (tile(category_label(l, code), "")) }
                 }
             }
         }
@@ -230,7 +230,7 @@ async fn category(device: Device, Query(chosen): Query<Chosen>) -> Shown<Markup>
 
 /// Returns the visitor-facing label of a priority category. The API has only codes, and unknown ones are
 /// returned unchanged because administrators may use free text.
-fn people(l: Language, code: &str) -> &str {
+fn category_label(l: Language, code: &str) -> &str {
     match code {
         "veterans" => l.t("Я ветеран", "I am a veteran"),
         "heroes" => l.t("Я Герой страны или кавалер ордена Славы", "I am a Hero of the country"),
@@ -274,10 +274,10 @@ mod tests {
         let name = "Справка о наличии (отсутствии) судимости ребёнка";
         for typed in ["спр", "СПРАВКУ", "судимость справка", "ребенок", " "]
         {
-            assert!(has(name, typed), "{typed}");
+            assert!(name_matches(name, typed), "{typed}");
         }
         for typed in ["паспорт", "справка паспорт", "правка"] {
-            assert!(!has(name, typed), "{typed}");
+            assert!(!name_matches(name, typed), "{typed}");
         }
     }
 }

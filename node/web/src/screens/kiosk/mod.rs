@@ -12,7 +12,7 @@ mod refusal;
 mod ticket;
 
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     server::App,
     ui::{Language, labels, page, parts::request, time},
     visit::Device,
@@ -30,7 +30,7 @@ use std::sync::Arc;
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/kiosk", get(begin))
-        .route("/kiosk/over", get(over))
+        .route("/kiosk/over", get(reset))
         .route("/kiosk/setup", get(setup).post(set_up))
         .merge(choose::routes())
         .merge(rating::routes())
@@ -38,14 +38,14 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 /// The kiosk's office, with its queue settings and opening hours.
-struct Place {
+struct KioskOffice {
     office: v1::Office,
     settings: v1::QueueSettings,
     open_days: Vec<v1::OpenDay>,
 }
 
-impl Place {
-    async fn of(device: &Device) -> Shown<Self> {
+impl KioskOffice {
+    async fn of(device: &Device) -> PageResult<Self> {
         let office = office(device)?.clone();
         let request = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
         let answer = device.call(request).await?;
@@ -66,9 +66,9 @@ impl Place {
     /// Wraps content in a form whose buttons issue a ticket, either directly or after asking for a priority
     /// category.
     fn form(&self, content: Markup) -> Markup {
-        let asks = !self.categories().is_empty();
+        let has_categories = !self.categories().is_empty();
         html! {
-            @if asks {
+            @if has_categories {
                 form action="/kiosk/category" { (content) }
             } @else {
                 form method="post" action="/kiosk/ticket" { (request()) (content) }
@@ -77,14 +77,14 @@ impl Place {
     }
 }
 
-fn office(device: &Device) -> Shown<&v1::Office> {
+fn office(device: &Device) -> PageResult<&v1::Office> {
     let l = device.l;
     device.me.works_in.first().ok_or_else(|| {
-        let words = l.t(
+        let text = l.t(
             "Этот терминал не приписан ни к одному офису. Администратор делает это в разделе «Офисы и окна».",
             "This kiosk belongs to no office. An administrator changes that under “Offices and windows”.",
         );
-        Trouble::new(l, words)
+        PageError::new(l, text)
     })
 }
 
@@ -116,13 +116,13 @@ fn frame(l: Language, title: &str, content: Markup) -> Markup {
 }
 
 /// Renders the content of a touch button: a large label and a smaller explanation.
-fn tile(words: &str, more: &str) -> Markup {
-    html! { strong { (words) } @if !more.is_empty() { small { (more) } } }
+fn tile(text: &str, more: &str) -> Markup {
+    html! { strong { (text) } @if !more.is_empty() { small { (more) } } }
 }
 
-async fn begin(device: Device) -> Shown<Markup> {
+async fn begin(device: Device) -> PageResult<Markup> {
     let l = device.l;
-    let place = Place::of(&device).await?;
+    let place = KioskOffice::of(&device).await?;
     if !hours::is_open(&place.open_days, time::now(place.office.utc_offset_minutes)) {
         return Ok(refusal::closed(l, &place));
     }
@@ -151,7 +151,7 @@ async fn begin(device: Device) -> Shown<Markup> {
                 a.tile.booked href="/kiosk/booking" {
                     (tile(l.t("У меня запись", "I have an appointment"), l.t("Понадобится код из шести цифр", "You need its code of six digits")))
                 }
-                @if !device.visit.is_alone() {
+                @if !device.visit.is_offline() {
                     a.tile.second.rate href=(rating::PATH) {
                         (tile(l.t("Оценить услугу", "Rate a service"), l.t("Понадобится расписка", "You need your receipt")))
                     }
@@ -163,10 +163,10 @@ async fn begin(device: Device) -> Shown<Markup> {
 }
 
 /// Resets the kiosk after a visitor has left, so that the next one starts in Russian.
-async fn over(device: Device) -> Response {
+async fn reset(device: Device) -> Response {
     let mut response = Redirect::to("/kiosk").into_response();
-    device.visit.keep_language(&mut response, Language::Russian);
-    device.visit.keep_device(&mut response, &device.visit.device);
+    device.visit.set_language_cookie(&mut response, Language::Russian);
+    device.visit.set_device_cookie(&mut response, &device.visit.device);
     response
 }
 
@@ -197,6 +197,6 @@ struct Setup {
 
 async fn set_up(device: Device, Form(setup): Form<Setup>) -> Response {
     let mut response = Redirect::to("/kiosk").into_response();
-    device.visit.keep_setup(&mut response, if setup.paper == "no" { "paper=no" } else { "paper=yes" });
+    device.visit.set_setup_cookie(&mut response, if setup.paper == "no" { "paper=no" } else { "paper=yes" });
     response
 }

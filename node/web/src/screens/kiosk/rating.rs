@@ -3,8 +3,8 @@
 
 use super::{frame, keys, screen};
 use crate::{
-    error::Shown,
-    screens::ratings::{Sent, consent, questions, thanks},
+    error::PageResult,
+    screens::ratings::{RatingForm, consent, questions, thanks},
     server::App,
     ui::{Language, parts::request},
     visit::Device,
@@ -20,7 +20,7 @@ pub const PATH: &str = "/kiosk/mark";
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route(PATH, get(begin).post(ask))
+        .route(PATH, get(begin).post(show_questions))
         .route("/kiosk/mark/phone", post(phone))
         .route("/kiosk/mark/give", post(give))
 }
@@ -44,18 +44,18 @@ fn number(l: Language, refusal: &str) -> Markup {
 }
 
 /// Returns the message displayed while the office is offline and cannot take ratings.
-const fn later(l: Language) -> &'static str {
+const fn offline_message(l: Language) -> &'static str {
     l.t(
         "Сейчас оценку принять нельзя. Её можно поставить позже, и из дома тоже.",
         "Marks cannot be taken now. You can give yours later, also from home.",
     )
 }
 
-async fn ask(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
+async fn show_questions(device: Device, Form(sent): Form<RatingForm>) -> PageResult<Markup> {
     let l = device.l;
     let checked = match device.call(sent.check()).await {
-        Err(trouble) if trouble.reason.starts_with("MARK_") => return Ok(number(l, &trouble.text)),
-        Err(trouble) if trouble.waits_for_line() => return Ok(number(l, later(l))),
+        Err(error) if error.reason.starts_with("MARK_") => return Ok(number(l, &error.text)),
+        Err(error) if error.needs_link() => return Ok(number(l, offline_message(l))),
         checked => checked?,
     };
     let content = html! {
@@ -69,15 +69,15 @@ async fn ask(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
     Ok(screen(l, l.t("Оцените услугу", "Rate the service"), PATH, content))
 }
 
-async fn phone(device: Device, Form(sent): Form<Sent>) -> Markup {
+async fn phone(device: Device, Form(sent): Form<RatingForm>) -> Markup {
     let l = device.l;
     let content = html! {
         form.code method="post" action="/kiosk/mark/give" {
-            (request()) (sent.carried())
+            (request()) (sent.hidden_fields())
             button.without { (l.t("Отправить оценку без телефона", "Send my marks without a number")) }
         }
         form.code.long method="post" action="/kiosk/mark/give" {
-            (request()) (sent.carried())
+            (request()) (sent.hidden_fields())
             label for="phone" { (l.t("Или наберите мобильный номер", "Or type your mobile number")) }
             input #phone name="phone" inputmode="none" autocomplete="off" aria-describedby="consent";
             small #consent { (consent(l)) }
@@ -92,10 +92,10 @@ async fn phone(device: Device, Form(sent): Form<Sent>) -> Markup {
     )
 }
 
-async fn give(device: Device, Form(sent): Form<Sent>) -> Shown<Markup> {
+async fn give(device: Device, Form(form): Form<RatingForm>) -> PageResult<Markup> {
     let l = device.l;
-    match device.call(sent.give()).await {
-        Err(trouble) if trouble.waits_for_line() => return Ok(number(l, later(l))),
+    match device.call(form.give()).await {
+        Err(error) if error.needs_link() => return Ok(number(l, offline_message(l))),
         given => given?,
     };
     let content = html! {

@@ -1,8 +1,8 @@
 //! The kiosk screens that explain in plain language why no ticket can be issued, and what the visitor can do.
 
-use super::{Place, frame, hours, office};
+use super::{KioskOffice, frame, hours, office};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     ui::{Language, time},
     visit::Device,
 };
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 /// The query parameters that identify a refusal with a screen of its own.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Sorry {
+pub struct RefusalQuery {
     reason: String,
     /// The booking's state, or the time from which check-in is allowed, in milliseconds since the Unix epoch.
     #[serde(default)]
@@ -21,23 +21,23 @@ pub struct Sorry {
 
 /// Returns the URL of the screen that explains a refusal, or `None` if the error should be displayed on the
 /// current page.
-pub fn address(trouble: &Trouble) -> Option<String> {
-    let detail = match trouble.reason.as_str() {
+pub fn address(error: &PageError) -> Option<String> {
+    let detail = match error.reason.as_str() {
         "OFFICE_CLOSED" | "TICKETS_EXHAUSTED" | "SERVICE_INACTIVE" | "SERVICE_UNKNOWN" | "BOOKING_LATE" => "",
         "OFFICE_ALONE" | "LINE_NEEDED" => "",
         "BOOKING_EARLY" => "from_ms",
         "BOOKING_STATE" => "state",
         _ => return None,
     };
-    let detail = trouble.details.get(detail).cloned().unwrap_or_default();
-    let query = serde_urlencoded::to_string(Sorry { reason: trouble.reason.clone(), detail }).ok()?;
+    let detail = error.details.get(detail).cloned().unwrap_or_default();
+    let query = serde_urlencoded::to_string(RefusalQuery { reason: error.reason.clone(), detail }).ok()?;
     Some(format!("/kiosk/sorry?{query}"))
 }
 
-pub async fn show(device: Device, Query(sorry): Query<Sorry>) -> Shown<Markup> {
+pub async fn show(device: Device, Query(query): Query<RefusalQuery>) -> PageResult<Markup> {
     let l = device.l;
-    let (title, advice) = match (sorry.reason.as_str(), sorry.detail.as_str()) {
-        ("OFFICE_CLOSED", _) => return Ok(closed(l, &Place::of(&device).await?)),
+    let (title, advice) = match (query.reason.as_str(), query.detail.as_str()) {
+        ("OFFICE_CLOSED", _) => return Ok(closed(l, &KioskOffice::of(&device).await?)),
         ("TICKETS_EXHAUSTED", _) => (
             l.t("Талоны на сегодня закончились", "There are no tickets left for today"),
             l.t("Подойдите к сотруднику или приходите завтра.", "Ask the staff, or come tomorrow.")
@@ -95,7 +95,7 @@ pub async fn show(device: Device, Query(sorry): Query<Sorry>) -> Shown<Markup> {
 }
 
 /// Renders the "office closed" screen, which reloads every minute to detect the opening.
-pub fn closed(l: Language, place: &Place) -> Markup {
+pub fn closed(l: Language, place: &KioskOffice) -> Markup {
     let now = time::now(place.office.utc_offset_minutes);
     let title = l.t("Сейчас приёма нет", "We are closed now");
     let content = html! {

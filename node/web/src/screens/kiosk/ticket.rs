@@ -3,7 +3,7 @@
 
 use super::{choose::text, frame, keys, office, prints, refusal, screen};
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
     screens::prints::sheet,
     server::App,
@@ -30,7 +30,7 @@ pub fn routes() -> Router<Arc<App>> {
 }
 
 #[derive(Deserialize)]
-struct Take {
+struct TicketForm {
     request: String,
     purpose: i32,
     #[serde(default)]
@@ -39,7 +39,7 @@ struct Take {
     category: String,
 }
 
-async fn take(device: Device, Form(take): Form<Take>) -> Shown {
+async fn take(device: Device, Form(take): Form<TicketForm>) -> PageResult {
     let request = v1::TakeTicketRequest {
         meta: forms::meta(&take.request, 0),
         office: office(&device)?.code.clone(),
@@ -48,7 +48,7 @@ async fn take(device: Device, Form(take): Form<Take>) -> Shown {
         category: take.category,
     };
     let answer = device.call(request).await;
-    then(answer.map(|answer| (answer.ticket, answer.ahead)))
+    redirect_to_outcome(answer.map(|answer| (answer.ticket, answer.ahead)))
 }
 
 async fn booking(device: Device) -> Markup {
@@ -71,7 +71,7 @@ struct CheckIn {
     code: String,
 }
 
-async fn check_in(device: Device, Form(check): Form<CheckIn>) -> Shown {
+async fn check_in(device: Device, Form(check): Form<CheckIn>) -> PageResult {
     let l = device.l;
     let office = office(&device)?;
     let code = check.code.chars().filter(char::is_ascii_digit).collect();
@@ -81,27 +81,27 @@ async fn check_in(device: Device, Form(check): Form<CheckIn>) -> Shown {
         office: office.code.clone(),
         booking: Some(v1::BookingRef { day, code }),
     };
-    let answer = device.call(request).await.map_err(|mut trouble| {
-        if trouble.is("BOOKING_UNKNOWN") && device.visit.is_alone() {
+    let answer = device.call(request).await.map_err(|mut error| {
+        if error.is("BOOKING_UNKNOWN") && device.visit.is_offline() {
             // The booking may have been made after the link went down.
-            let words = "Запись не найдена. Проверьте цифры. Если они верны, подойдите к сотруднику: вас примут.";
-            trouble.text = l.t(words, "The appointment was not found. Check the digits. If they are right, ask the staff: you will be served.").to_owned();
-        } else if trouble.is("BOOKING_UNKNOWN") {
-            trouble.text = l
+            let message = "Запись не найдена. Проверьте цифры. Если они верны, подойдите к сотруднику: вас примут.";
+            error.text = l.t(message, "The appointment was not found. Check the digits. If they are right, ask the staff: you will be served.").to_owned();
+        } else if error.is("BOOKING_UNKNOWN") {
+            error.text = l
                 .t(
                     "На сегодня такой записи нет. Проверьте цифры.",
                     "There is no such appointment today. Check the digits.",
                 )
                 .to_owned();
         }
-        trouble
+        error
     });
-    then(answer.map(|answer| (answer.ticket, answer.ahead)))
+    redirect_to_outcome(answer.map(|answer| (answer.ticket, answer.ahead)))
 }
 
 /// The query parameters of a ticket's page. They are self-contained, so a reload shows the same ticket.
 #[derive(Debug, Serialize, Deserialize)]
-struct Given {
+struct TicketQuery {
     #[serde(default)]
     number: String,
     /// The number of people who were ahead in the queue when the ticket was issued.
@@ -109,24 +109,24 @@ struct Given {
 }
 
 /// Redirects to the issued ticket, or to the screen that explains the refusal.
-fn then(answer: Shown<(Option<v1::Ticket>, u32)>) -> Shown {
+fn redirect_to_outcome(answer: PageResult<(Option<v1::Ticket>, u32)>) -> PageResult {
     let to = match answer {
         Ok((ticket, ahead)) => {
-            let given = Given { number: ticket.unwrap_or_default().number, ahead: Some(ahead) };
+            let given = TicketQuery { number: ticket.unwrap_or_default().number, ahead: Some(ahead) };
             format!("/kiosk/ticket?{}", serde_urlencoded::to_string(given).unwrap_or_default())
         }
-        Err(trouble) if trouble.is("KIOSK_REPEATS") => {
-            let number = trouble.details.get("ticket").cloned().unwrap_or_default();
-            let given = Given { number, ahead: None };
+        Err(error) if error.is("KIOSK_REPEATS") => {
+            let number = error.details.get("ticket").cloned().unwrap_or_default();
+            let given = TicketQuery { number, ahead: None };
             format!("/kiosk/given?{}", serde_urlencoded::to_string(given).unwrap_or_default())
         }
-        Err(trouble) => refusal::address(&trouble).ok_or(trouble)?,
+        Err(error) => refusal::address(&error).ok_or(error)?,
     };
     Ok(Redirect::to(&to).into_response())
 }
 
 /// Finds an unfinished ticket by its number.
-async fn find(device: &Device, number: &str) -> Shown<Option<v1::Ticket>> {
+async fn find(device: &Device, number: &str) -> PageResult<Option<v1::Ticket>> {
     let open = [TicketState::Waiting, TicketState::Called, TicketState::InService, TicketState::PutOff];
     let mut request = v1::ListTicketsRequest {
         office: office(device)?.code.clone(),
@@ -144,7 +144,7 @@ async fn find(device: &Device, number: &str) -> Shown<Option<v1::Ticket>> {
     }
 }
 
-async fn show(device: Device, Query(given): Query<Given>) -> Shown {
+async fn show(device: Device, Query(given): Query<TicketQuery>) -> PageResult {
     let l = device.l;
     let Some(ticket) = find(&device, &given.number).await? else { return Ok(start()) };
     let paper = prints(&device);
@@ -175,7 +175,7 @@ fn start() -> Response {
 
 /// Shows the ticket that this kiosk issued for an identical request a moment ago. Either the visitor tapped
 /// twice, or the next visitor wants the same service.
-async fn given(device: Device, Query(given): Query<Given>) -> Shown {
+async fn given(device: Device, Query(given): Query<TicketQuery>) -> PageResult {
     let l = device.l;
     let Some(ticket) = find(&device, &given.number).await? else { return Ok(start()) };
     let again = serde_urlencoded::to_string(&given).unwrap_or_default();
@@ -195,7 +195,7 @@ async fn given(device: Device, Query(given): Query<Given>) -> Shown {
 
 /// Renders the ticket on screen, since the printer may be out of paper. With `paper` it also renders the
 /// printable sheet. If that sheet is unavailable, the on-screen version is printed.
-async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: bool) -> Shown<Markup> {
+async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: bool) -> PageResult<Markup> {
     let l = device.l;
     let office = office(device)?;
     let service = match ticket.service.as_str() {
@@ -207,7 +207,7 @@ async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: b
         }
     };
     let ahead = match ticket.window.as_str() {
-        "" => ahead.map(|ahead| before(l, ahead)).unwrap_or_default(),
+        "" => ahead.map(|ahead| ahead_text(l, ahead)).unwrap_or_default(),
         window => format!("{} {window}", l.t("Вас уже ждут: окно", "You are awaited: window")),
     };
     let request = v1::RenderTicketRequest {
@@ -230,7 +230,7 @@ async fn slip(device: &Device, ticket: &v1::Ticket, ahead: Option<u32>, paper: b
     })
 }
 
-fn before(l: Language, ahead: u32) -> String {
+fn ahead_text(l: Language, ahead: u32) -> String {
     match (ahead, l) {
         (0, _) => l.t("Вы следующий", "You are next").to_owned(),
         (_, Language::Russian) => {
@@ -247,7 +247,7 @@ mod tests {
 
     #[test]
     fn visitors_read_how_many_are_before_them() {
-        let russian = |ahead| before(Language::Russian, ahead);
+        let russian = |ahead| ahead_text(Language::Russian, ahead);
         assert_eq!(
             [russian(0), russian(1), russian(22)],
             ["Вы следующий", "Перед вами 1 человек", "Перед вами 22 человека"]

@@ -22,7 +22,7 @@ pub fn occasion(l: Language, occasion: &str) -> &str {
 
 /// Returns the CSS class and the label of a notice's status badge. The label is worded to be followed by a
 /// time.
-pub fn fate(l: Language, notice: &CaseNotice) -> (&'static str, &str) {
+pub fn status(l: Language, notice: &CaseNotice) -> (&'static str, &str) {
     match notice.state.as_str() {
         "sending" if notice.way == "call" => ("soon", l.t("дозваниваемся", "being called")),
         "sent" if notice.way == "call" => ("", l.t("дозвонились", "answered")),

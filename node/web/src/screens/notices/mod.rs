@@ -10,7 +10,7 @@ use super::reception::{
     people::{self, REPRESENTATIVE},
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     server::App,
     ui::{
@@ -18,7 +18,7 @@ use crate::{
         parts::{Field, field, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -33,7 +33,7 @@ use std::sync::Arc;
 
 /// The call number of the notice choice within a reception's final form. It comes after all documents and
 /// before the acceptance.
-const CHOICE: u32 = 999;
+const CHOICE_CALL: u32 = 999;
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new().route("/cases/{id}/notices", post(choose))
@@ -41,9 +41,9 @@ pub fn routes() -> Router<Arc<App>> {
 
 /// Treats `METHOD_UNKNOWN` as an empty response. A node of the previous release returns it, and sends no
 /// notices either.
-fn or_nothing<T: Default>(answer: Shown<T>) -> Shown<T> {
+fn default_if_unsupported<T: Default>(answer: PageResult<T>) -> PageResult<T> {
     match answer {
-        Err(trouble) if trouble.is("METHOD_UNKNOWN") => Ok(T::default()),
+        Err(error) if error.is("METHOD_UNKNOWN") => Ok(T::default()),
         answer => answer,
     }
 }
@@ -65,10 +65,10 @@ fn looks_mobile(phone: &str) -> bool {
 
 /// Renders the notice options for the reception's final form. Nothing is preselected, because the applicant
 /// must opt in.
-pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
+pub async fn offer(signed: &SignedIn, applicant: &Fields) -> PageResult<Markup> {
     let l = signed.l;
-    let ways = match or_nothing(signed.call(v1::GetNoticeRulesRequest::default()).await) {
-        Err(trouble) if trouble.waits_for_line() => return Ok(later(l)),
+    let channels = match default_if_unsupported(signed.call(v1::GetNoticeRulesRequest::default()).await) {
+        Err(error) if error.needs_link() => return Ok(offline_placeholder(l)),
         rules => rules?.ways,
     };
     let offers = [
@@ -92,10 +92,10 @@ pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
         ),
     ];
     Ok(html! {
-        @if !ways.is_empty() {
+        @if !channels.is_empty() {
             fieldset #notify.panel {
                 legend { (l.t("Сообщать о ходе дела, если заявитель согласен", "Tell how the case goes, if the applicant agrees")) }
-                @for (_, name, words, lacking) in offers.iter().filter(|(way, ..)| ways.iter().any(|one| one == way)) {
+                @for (_, name, words, lacking) in offers.iter().filter(|(way, ..)| channels.iter().any(|one| one == way)) {
                     @let to = contact(applicant, name);
                     @if to.is_empty() { p { small { (lacking) } } }
                     @else { label.one { input type="checkbox" name=(format!("notify_{name}")) value=(to); (words) " " (to) } }
@@ -106,7 +106,7 @@ pub async fn offer(signed: &Signed, applicant: &Fields) -> Shown<Markup> {
 }
 
 /// Renders the placeholder that replaces [`offer`] while the office is offline.
-fn later(l: Language) -> Markup {
+fn offline_placeholder(l: Language) -> Markup {
     html! { p.waits #notify { (l.t(
         "Уведомления заявителю можно будет выбрать в деле, когда появится связь.",
         "Notices to the applicant can be chosen in the case when the line is back.",
@@ -114,21 +114,21 @@ fn later(l: Language) -> Markup {
 }
 
 /// Saves the options that were ticked in [`offer`].
-pub async fn chosen(signed: &Signed, request: &str, case: &str, sent: &Fields) -> Shown<()> {
-    let (email, phone) = (sent.get("notify_email").to_owned(), sent.get("notify_phone").to_owned());
-    let call = sent.get("notify_call").to_owned();
+pub async fn chosen(signed: &SignedIn, request: &str, case: &str, form: &Fields) -> PageResult<()> {
+    let (email, phone) = (form.get("notify_email").to_owned(), form.get("notify_phone").to_owned());
+    let call = form.get("notify_call").to_owned();
     if email.is_empty() && phone.is_empty() && call.is_empty() {
         return Ok(());
     }
     let request = v1::ChooseNoticesRequest {
-        meta: forms::meta(request, CHOICE),
+        meta: forms::meta(request, CHOICE_CALL),
         case_id: case.to_owned(),
         email,
         phone,
         call,
     };
     match signed.call(request).await {
-        Err(trouble) if trouble.is("FIELD_INVALID") => Err(Trouble::new(
+        Err(error) if error.is("FIELD_INVALID") => Err(PageError::new(
             signed.l,
             signed.l.t(
                 "На этот номер или адрес сообщать нельзя. Снимите отметку и примите документы; другой можно указать в деле.",
@@ -139,38 +139,40 @@ pub async fn chosen(signed: &Signed, request: &str, case: &str, sent: &Fields) -
     }
 }
 
-pub async fn load(signed: &Signed, case: &str) -> Shown<v1::ListCaseNoticesResponse> {
-    or_nothing(signed.call(v1::ListCaseNoticesRequest { case_id: case.to_owned(), read: None }).await)
+pub async fn load(signed: &SignedIn, case: &str) -> PageResult<v1::ListCaseNoticesResponse> {
+    default_if_unsupported(
+        signed.call(v1::ListCaseNoticesRequest { case_id: case.to_owned(), read: None }).await,
+    )
 }
 
-pub fn section(l: Language, case: &v1::Case, told: &v1::ListCaseNoticesResponse, offset: i32) -> Markup {
-    let choice = told.choice.clone().unwrap_or_default();
+pub fn section(l: Language, case: &v1::Case, listing: &v1::ListCaseNoticesResponse, offset: i32) -> Markup {
+    let choice = listing.choice.clone().unwrap_or_default();
     html! {
-        @if !told.ways.is_empty() || told.choice.is_some() {
-            section #told.panel {
+        @if !listing.ways.is_empty() || listing.choice.is_some() {
+            section #listing.panel {
                 h2 { (l.t("Уведомления заявителю", "Notices to the applicant")) }
                 p.chosen {
-                    @if told.choice.is_none() { (l.t("Заявитель не выбрал уведомления: ничего не отправляется.", "The applicant has not chosen: nothing is sent.")) }
+                    @if listing.choice.is_none() { (l.t("Заявитель не выбрал уведомления: ничего не отправляется.", "The applicant has not chosen: nothing is sent.")) }
                     @else if choice.phone.is_empty() && choice.email.is_empty() && choice.call.is_empty() { (l.t("Заявитель отказался от уведомлений.", "The applicant wants none.")) }
                     @if !choice.phone.is_empty() { span { (l.t("СМС: ", "Text messages: ")) strong { (choice.phone) } } }
                     @if !choice.call.is_empty() { span { (l.t("Звонки: ", "Calls: ")) strong { (choice.call) } } }
                     @if !choice.email.is_empty() { span { (l.t("Письма: ", "Mail: ")) strong { (choice.email) } } }
                 }
-                @if told.full { (note(l, false, l.t("По этому делу уведомлений слишком много: новые не отправляются", "This case has had too many notices: no more are sent"))) }
-                @if !told.notices.is_empty() {
+                @if listing.full { (note(l, false, l.t("По этому делу уведомлений слишком много: новые не отправляются", "This case has had too many notices: no more are sent"))) }
+                @if !listing.notices.is_empty() {
                     table {
                         thead { tr { th { (l.t("О чём", "About")) } th { (l.t("Куда", "To")) } th { (l.t("Что с ним", "Fate")) } } }
-                        tbody { @for one in told.notices.iter().rev() { (row(l, one, offset)) } }
+                        tbody { @for one in listing.notices.iter().rev() { (row(l, one, offset)) } }
                     }
                 }
-                @if case.state() != CaseState::Archived { (form(l, case, &choice, &told.ways)) }
+                @if case.state() != CaseState::Archived { (form(l, case, &choice, &listing.ways)) }
             }
         }
     }
 }
 
 fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Markup {
-    let (class, fate) = labels::fate(l, notice);
+    let (class, status) = labels::status(l, notice);
     html! {
         tr data-state=(notice.state) data-way=(notice.way) {
             th scope="row" {
@@ -184,7 +186,7 @@ fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Markup {
             }
             td { @if notice.way == "call" { (l.t("звонок: ", "call: ")) } (notice.to) }
             td {
-                span class=(format!("tag {class}")) { (fate) } " "
+                span class=(format!("tag {class}")) { (status) } " "
                 small.date { (time::moment(notice.waits_until.as_ref().or(notice.state_since.as_ref()), offset)) }
                 @if let Some(why) = labels::why(l, notice) { br; small { (why) } }
                 @if !notice.detail.is_empty() { br; small.detail { (notice.detail) } }
@@ -193,7 +195,7 @@ fn row(l: Language, notice: &v1::CaseNotice, offset: i32) -> Markup {
     }
 }
 
-fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, ways: &[String]) -> Markup {
+fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, channels: &[String]) -> Markup {
     let known = case.applicants.first().map(people::write).unwrap_or_default();
     let lines = [
         (
@@ -220,7 +222,7 @@ fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, ways: &[String]
                 div.row { @for (way, name, chosen, tick, label) in lines {
                     // Show a channel that was chosen earlier even if the region no longer offers it, so that
                     // it can be deselected.
-                    @if ways.iter().any(|one| one == way) || !chosen.is_empty() {
+                    @if channels.iter().any(|one| one == way) || !chosen.is_empty() {
                         @let value = if chosen.is_empty() { contact(&known, name) } else { chosen.clone() };
                         div {
                             label.one { input type="checkbox" name=(if way == "call" { "calls" } else { way }) value="1" checked[!chosen.is_empty()]; (tick) }
@@ -237,7 +239,7 @@ fn form(l: Language, case: &v1::Case, choice: &v1::NoticeChoice, ways: &[String]
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-struct Chosen {
+struct ChoiceForm {
     request: String,
     sms: String,
     phone: String,
@@ -247,10 +249,10 @@ struct Chosen {
     call: String,
 }
 
-async fn choose(signed: Signed, Path(id): Path<String>, Form(form): Form<Chosen>) -> Shown {
-    signed.needs(&["officer", "head"])?;
+async fn choose(signed: SignedIn, Path(id): Path<String>, Form(form): Form<ChoiceForm>) -> PageResult {
+    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
-    let wrong = |name: &str| {
+    let invalid = |name: &str| {
         let expected = match name {
             "phone" => l.t(
                 "Нужен мобильный номер, например +7 900 000-00-00",
@@ -262,11 +264,12 @@ async fn choose(signed: Signed, Path(id): Path<String>, Form(form): Form<Chosen>
             ),
             _ => l.t("Нужен адрес, например anna@example.ru", "An address, such as anna@example.ru"),
         };
-        Trouble::new(l, l.t("Проверьте отмеченные поля", "Check the marked fields")).at(name, expected)
+        PageError::new(l, l.t("Проверьте отмеченные поля", "Check the marked fields"))
+            .with_field(name, expected)
     };
     let ticked = |tick: &str, name: &str, text: &str| match (tick, text.trim()) {
         ("", _) => Ok(String::new()),
-        (_, "") => Err(wrong(name)),
+        (_, "") => Err(invalid(name)),
         (_, text) => Ok(text.to_owned()),
     };
     let request = v1::ChooseNoticesRequest {
@@ -276,11 +279,11 @@ async fn choose(signed: Signed, Path(id): Path<String>, Form(form): Form<Chosen>
         email: ticked(&form.mail, "email", &form.email)?,
         call: ticked(&form.calls, "call", &form.call)?,
     };
-    signed.call(request).await.map_err(|trouble| {
+    signed.call(request).await.map_err(|error| {
         ["phone", "email", "call"]
             .into_iter()
-            .find(|name| trouble.details.contains_key(*name))
-            .map_or(trouble, wrong)
+            .find(|name| error.details.contains_key(*name))
+            .map_or(error, invalid)
     })?;
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())
 }

@@ -3,10 +3,10 @@
 
 use super::banner;
 use crate::{
-    error::Trouble,
+    error::PageError,
     server::App,
     ui::{Language, page},
-    visit::{Signed, Visit},
+    visit::{SignedIn, Visit},
 };
 use axum::{
     extract::{FromRequestParts, Request, State},
@@ -19,26 +19,26 @@ use std::sync::Arc;
 
 /// Middleware around every screen. It shows a fallback page if the office server has stopped serving, or if a
 /// page needs the link while the office is offline.
-pub async fn instead(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
-    let Some(news) = app.settings.news() else { return next.run(request).await };
+pub async fn offline_fallback(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
+    let Some(status) = app.settings.status() else { return next.run(request).await };
     let (mut parts, body) = request.into_parts();
     let Ok(visit) = Visit::from_request_parts(&mut parts, &app).await;
     let l = visit.l;
-    if let Some((title, what)) = banner::stopped(l, &news) {
+    if let Some((title, what)) = banner::stopped(l, &status) {
         return stopped(l, parts.uri.path(), title, what);
     }
     let response = next.run(Request::from_parts(parts.clone(), body)).await;
-    let refused = response.extensions().get::<Trouble>().filter(|_| parts.method == Method::GET);
-    let Some(trouble) = refused.filter(|trouble| trouble.waits_for_line()).cloned() else { return response };
+    let refused = response.extensions().get::<PageError>().filter(|_| parts.method == Method::GET);
+    let Some(error) = refused.filter(|error| error.needs_link()).cloned() else { return response };
     // Render the full layout with the menu and the queue strip, so that the clerk can go on with other work.
-    let Ok(signed) = Signed::from_request_parts(&mut parts, &app).await else { return response };
-    let title = trouble.title();
+    let Ok(signed) = SignedIn::from_request_parts(&mut parts, &app).await else { return response };
+    let title = error.title();
     let content = html! {
         h1 { (title) }
-        p.nothing #line-needed { (trouble.text) }
+        p.nothing #line-needed { (error.text) }
         p { (l.t("Без связи работают очередь, приём документов, открытые дела офиса и выдача.", "The queue, the reception, the office's open cases and handing out work without the line.")) }
     };
-    (trouble.status, page::full(&signed, title, content)).into_response()
+    (error.status, page::full(&signed, title, content)).into_response()
 }
 
 /// Renders the page displayed while the server serves nothing. Kiosks and boards do not show visitors the

@@ -1,7 +1,7 @@
 //! Pages for an office that has its own office server (R-R8, R-R10; `docs/clerk/offline.md`).
 //!
 //! - `banner`: the link status banner above every page.
-//! - `instead`: the fallback for pages that cannot be served.
+//! - `offline_fallback`: the fallback for pages that cannot be served.
 //! - `tasks`: conflicts between the office's offline decisions and the cluster's.
 //! - `machine`: the server's status, and retiring it.
 
@@ -10,9 +10,9 @@ mod fallback;
 pub mod office_server;
 mod tasks;
 
-pub use fallback::instead;
+pub use fallback::offline_fallback;
 
-use crate::{error::Shown, server::App, visit::Signed};
+use crate::{error::PageResult, server::App, visit::SignedIn};
 use axum::{
     Router,
     routing::{get, post},
@@ -25,13 +25,13 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route(tasks::PATH, get(tasks::show))
         .route("/tasks/close", post(tasks::close))
-        .route("/machine/give-up", post(office_server::give_up))
+        .route("/machine/give-up", post(office_server::retire))
 }
 
 /// The query parameters of the task list.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Ask {
+struct TasksQuery {
     /// The office's code. If empty, it is the office where the user is working now.
     office: String,
     /// The number of the last task on the previous page.
@@ -40,6 +40,6 @@ struct Ask {
     closed: u64,
 }
 
-fn office<'a>(signed: &'a Signed, code: &str) -> Shown<&'a v1::Office> {
+fn office<'a>(signed: &'a SignedIn, code: &str) -> PageResult<&'a v1::Office> {
     signed.me.works_in.iter().find(|office| office.code == code).map_or_else(|| signed.office(), Ok)
 }

@@ -1,11 +1,11 @@
 //! Displays an office server's status to its head and to administrators, and lets them retire it.
 
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
-    screens::address,
+    screens::url_with,
     ui::{Language, parts::request, time},
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{Form, response::Redirect};
 use maud::{Markup, html};
@@ -13,7 +13,7 @@ use okno_client::v1::{self, MachineStage};
 use serde::Deserialize;
 
 /// Fetches the current and former servers of an office. The list may be empty.
-pub async fn of(signed: &Signed, office: &str) -> Shown<v1::OfficeMachines> {
+pub async fn of(signed: &SignedIn, office: &str) -> PageResult<v1::OfficeMachines> {
     let found = signed.call(v1::ListOfficeMachinesRequest { read: None, office: office.to_owned() }).await?;
     Ok(found.offices.into_iter().next().unwrap_or_default())
 }
@@ -31,45 +31,45 @@ pub fn stage(l: Language, stage: MachineStage) -> &'static str {
 }
 
 /// Renders a short status of the office's newest server, such as "connected" or offline since a given time.
-pub fn state(l: Language, machines: &v1::OfficeMachines, offset: i32) -> Markup {
-    let newest = machines.machines.first().map_or(MachineStage::Unspecified, v1::OfficeMachine::stage);
+pub fn state(l: Language, servers: &v1::OfficeMachines, offset: i32) -> Markup {
+    let newest = servers.machines.first().map_or(MachineStage::Unspecified, v1::OfficeMachine::stage);
     html! {
-        @if newest == MachineStage::InCharge && machines.alone_since.is_some() {
-            span.tag.bad { (l.t("без связи с ", "alone since ")) (time::moment(machines.alone_since.as_ref(), offset)) }
+        @if newest == MachineStage::InCharge && servers.alone_since.is_some() {
+            span.tag.bad { (l.t("без связи с ", "alone since ")) (time::moment(servers.alone_since.as_ref(), offset)) }
         } @else { (stage(l, newest)) }
     }
 }
 
-pub fn facts(l: Language, machines: &v1::OfficeMachines, offset: i32) -> Markup {
+pub fn facts(l: Language, servers: &v1::OfficeMachines, offset: i32) -> Markup {
     html! {
         dl {
-            dt { (l.t("Состояние", "State")) } dd #machine-state { (state(l, machines, offset)) }
-            @if !machines.machines.is_empty() {
-                dt { (l.t("Номеров дел выделено", "Case numbers given to it")) } dd { (machines.numbers) }
-                dt { (l.t("Расхождений не разобрано", "Open tasks")) } dd { (machines.tasks_open) }
+            dt { (l.t("Состояние", "State")) } dd #machine-state { (state(l, servers, offset)) }
+            @if !servers.machines.is_empty() {
+                dt { (l.t("Номеров дел выделено", "Case numbers given to it")) } dd { (servers.numbers) }
+                dt { (l.t("Расхождений не разобрано", "Open tasks")) } dd { (servers.tasks_open) }
             }
-            @if machines.unsettled > 0 { dt { (l.t("Принято и ещё разбирается", "Taken and not yet in its cases")) } dd { (machines.unsettled) } }
+            @if servers.unsettled > 0 { dt { (l.t("Принято и ещё разбирается", "Taken and not yet in its cases")) } dd { (servers.unsettled) } }
         }
     }
 }
 
 /// Renders a collapsed form for a dangerous action. When expanded, it shows the consequences and a
 /// confirmation button.
-pub fn confirmed(summary: &str, follows: &str, action: &str, button: &str, fields: Markup) -> Markup {
+pub fn confirm_form(summary: &str, consequence: &str, action: &str, button: &str, fields: Markup) -> Markup {
     html! {
         details.unprinted {
             summary { (summary) }
-            form method="post" action=(action) { p { (follows) } (request()) (fields) button.danger { (button) } }
+            form method="post" action=(action) { p { (consequence) } (request()) (fields) button.danger { (button) } }
         }
     }
 }
 
 /// Renders the form that retires an office's server, or nothing if there is no server to retire.
-pub fn give_up_form(l: Language, machines: &v1::OfficeMachines) -> Markup {
-    if machines.machines.iter().all(|machine| machine.stage() == MachineStage::GivenUp) {
+pub fn retire_form(l: Language, servers: &v1::OfficeMachines) -> Markup {
+    if servers.machines.iter().all(|server| server.stage() == MachineStage::GivenUp) {
         return html! {};
     }
-    confirmed(
+    confirm_form(
         l.t("Отключить сервер", "Give the machine up"),
         l.t(
             "Только если он сломан или украден. Если просто нет связи, ничего делать не нужно. Очередь вернётся в центр, а работать можно будет \
@@ -81,21 +81,21 @@ pub fn give_up_form(l: Language, machines: &v1::OfficeMachines) -> Markup {
         ),
         "/machine/give-up",
         l.t("Да, отключить", "Yes, give it up"),
-        html! { input type="hidden" name="office" value=(machines.office); },
+        html! { input type="hidden" name="office" value=(servers.office); },
     )
 }
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub(super) struct GivingUp {
+pub(super) struct RetireForm {
     request: String,
     office: String,
 }
 
-pub(super) async fn give_up(signed: Signed, Form(form): Form<GivingUp>) -> Shown<Redirect> {
-    signed.needs(&["head", "administrator"])?;
+pub(super) async fn retire(signed: SignedIn, Form(form): Form<RetireForm>) -> PageResult<Redirect> {
+    signed.require_role(&["head", "administrator"])?;
     let page = if signed.is("head") { "/head/machine" } else { "/admin/machines/one" };
-    let to = address(page, &[("office", &form.office)]);
+    let to = url_with(page, &[("office", &form.office)]);
     signed
         .call(v1::GiveUpMachineRequest { meta: forms::meta(&form.request, 0), office: form.office })
         .await?;

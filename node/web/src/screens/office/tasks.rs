@@ -1,17 +1,17 @@
 //! Tasks that record conflicts between the office's offline decisions and the cluster's. Each shows both
 //! sides until someone resolves it.
 
-use super::{Ask, office};
+use super::{TasksQuery, office};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
-    screens::{address, cases::WORKERS},
+    screens::{cases::CASE_ROLES, url_with},
     ui::{
         Language, labels, page,
-        parts::{Field, field, note, nothing, request},
+        parts::{Field, empty_message, field, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{Form, extract::Query, response::Redirect};
 use maud::{Markup, html};
@@ -19,33 +19,34 @@ use okno_client::v1;
 use serde::Deserialize;
 
 pub const PATH: &str = "/tasks";
-const PAGE: u32 = 20;
+const PAGE_SIZE: u32 = 20;
 /// The maximum length of a note that the cluster accepts, in characters.
 const NOTE_MAX: usize = 500;
 
-pub(super) async fn show(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
-    let (l, office) = (signed.l, office(&signed, &ask.office)?);
+pub(super) async fn show(signed: SignedIn, Query(query): Query<TasksQuery>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
+    let (l, office) = (signed.l, office(&signed, &query.office)?);
     let code = office.code.clone();
     // Request one extra task to learn whether there is a next page.
-    let list = v1::ListOfficeTasksRequest { read: None, office: code, after: ask.after, page_size: PAGE + 1 };
+    let list =
+        v1::ListOfficeTasksRequest { read: None, office: code, after: query.after, page_size: PAGE_SIZE + 1 };
     let v1::ListOfficeTasksResponse { mut tasks, open, .. } = signed.call(list).await?;
-    let more = tasks.len() > PAGE as usize;
-    tasks.truncate(PAGE as usize);
-    let behind = |after: &str| address(PATH, &[("office", &office.code), ("after", after)]);
+    let more = tasks.len() > PAGE_SIZE as usize;
+    tasks.truncate(PAGE_SIZE as usize);
+    let page_url = |after: &str| url_with(PATH, &[("office", &office.code), ("after", after)]);
     let title = l.t("Расхождения", "Tasks");
     let content = html! {
         h1 { (title) @if open > 0 { " " span.count { (open) } } @if signed.me.works_in.len() > 1 { " · " (office.name) } }
-        @if ask.closed > 0 { (note(l, true, &format!("{}{}", l.t("Разобрано расхождение № ", "Closed task "), ask.closed))) }
+        @if query.closed > 0 { (note(l, true, &format!("{}{}", l.t("Разобрано расхождение № ", "Closed task "), query.closed))) }
         p.subject { (l.t(
             "Пока офис работал без связи, в центре кое-что решили иначе. Посмотрите обе стороны, сделайте нужное и запишите это.",
             "While the office worked alone, the centre decided some things otherwise. Look at both sides, do what is needed, and note it.",
         )) }
-        @if open == 0 { (nothing(l.t("Расхождений нет.", "There are none."))) }
+        @if open == 0 { (empty_message(l.t("Расхождений нет.", "There are none."))) }
         @for task in &tasks { (card(l, office, task)) }
         p {
-            @if ask.after > 0 { a href=(behind("")) { (l.t("К началу", "To the first")) } " " }
-            @if let Some(last) = tasks.last().filter(|_| more) { a href=(behind(&last.number.to_string())) { (l.t("Дальше", "Further")) } }
+            @if query.after > 0 { a href=(page_url("")) { (l.t("К началу", "To the first")) } " " }
+            @if let Some(last) = tasks.last().filter(|_| more) { a href=(page_url(&last.number.to_string())) { (l.t("Дальше", "Further")) } }
         }
     };
     Ok(page::full(&signed, title, content))
@@ -84,23 +85,27 @@ fn card(l: Language, office: &v1::Office, task: &v1::OfficeTask) -> Markup {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub(super) struct Closing {
+pub(super) struct CloseForm {
     request: String,
     office: String,
     number: u64,
     note: String,
 }
 
-pub(super) async fn close(signed: Signed, Form(form): Form<Closing>) -> Shown<Redirect> {
-    signed.needs(WORKERS)?;
+pub(super) async fn close(signed: SignedIn, Form(form): Form<CloseForm>) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
     let (l, note) = (signed.l, form.note.trim().to_owned());
     if note.is_empty() {
-        return Err(Trouble::new(l, "").at("note", l.t("Напишите, что сделано", "Say what was done")));
+        return Err(
+            PageError::new(l, "").with_field("note", l.t("Напишите, что сделано", "Say what was done"))
+        );
     }
     if note.chars().count() > NOTE_MAX {
-        return Err(Trouble::new(l, "").at("note", l.t("Не длиннее 500 знаков", "At most 500 characters")));
+        return Err(
+            PageError::new(l, "").with_field("note", l.t("Не длиннее 500 знаков", "At most 500 characters"))
+        );
     }
-    let to = address(PATH, &[("office", &form.office), ("closed", &form.number.to_string())]);
+    let to = url_with(PATH, &[("office", &form.office), ("closed", &form.number.to_string())]);
     let meta = forms::meta(&form.request, 0);
     signed.call(v1::CloseOfficeTaskRequest { meta, office: form.office, number: form.number, note }).await?;
     Ok(Redirect::to(&to))

@@ -1,18 +1,18 @@
 //! The printed forms of a case: printing one, listing those already printed, and attaching the scan of a
 //! signed one.
 
-use super::{WORKERS, own, printing, sheet};
+use super::{CASE_ROLES, local_path, print_url, sheet};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
-    screens::files::{self, Brought},
+    screens::files::{self, UploadForm},
     server::App,
     ui::{
         Language,
-        parts::{Field, act, choice, field, note, request},
+        parts::{Field, action_form, choice, field, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -28,7 +28,7 @@ use std::{collections::BTreeMap, sync::Arc};
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/cases/{id}/prints", post(print))
-        .route("/files/signed/{id}", files::receives(signed))
+        .route("/files/signed/{id}", files::upload_route(signed))
 }
 
 fn name(l: Language, form: &str) -> &str {
@@ -46,7 +46,7 @@ fn name(l: Language, form: &str) -> &str {
 
 /// Renders the case's latest stored sheet of this form. A new one is created only if there is none or the
 /// applicants were corrected since, so reloading the page changes nothing.
-pub async fn kept_once(signed: &Signed, case: &str, form: &str, print: bool) -> Shown<Markup> {
+pub async fn stored_sheet(signed: &SignedIn, case: &str, form: &str, print: bool) -> PageResult<Markup> {
     let l = signed.l;
     let request = v1::PrintCaseFormRequest {
         case_id: case.to_owned(),
@@ -56,16 +56,16 @@ pub async fn kept_once(signed: &Signed, case: &str, form: &str, print: bool) -> 
     };
     let made = signed.call(request).await?;
     // Until the cluster's feature level supports files, sheets are never stored, which needs no warning.
-    let unkept = !matches!(made.not_kept.as_str(), "" | "FEATURE_LEVEL_LOW");
-    let words = l.t(
+    let not_stored = !matches!(made.not_kept.as_str(), "" | "FEATURE_LEVEL_LOW");
+    let text = l.t(
         "Хранилище файлов сейчас недоступно: эта расписка составлена заново и в дело не записана. Печатать её можно.",
         "Files cannot be reached now: this receipt was made anew and is not kept with the case. It can be printed.",
     );
-    Ok(html! { @if unkept { div.unprinted { (note(l, false, words)) } } (sheet(l, &made.sheet, print)) })
+    Ok(html! { @if not_stored { div.unprinted { (note(l, false, text)) } } (sheet(l, &made.sheet, print)) })
 }
 
 /// Fetches the forms printed for a case, oldest first.
-pub async fn list(signed: &Signed, case: &str) -> Shown<Vec<v1::CasePrint>> {
+pub async fn list(signed: &SignedIn, case: &str) -> PageResult<Vec<v1::CasePrint>> {
     Ok(signed.call(v1::ListPrintsRequest { case_id: case.to_owned(), read: None }).await?.prints)
 }
 
@@ -93,7 +93,7 @@ pub fn beside_receipt(l: Language, case: &str) -> Markup {
             input type="hidden" name="form" value=(form);
             input type="hidden" name="back" value=(format!("/cases/{case}/receipt"));
         };
-        (act(&format!("/cases/{case}/prints"), words, "", "second", fields))
+        (action_form(&format!("/cases/{case}/prints"), words, "", "second", fields))
     } }
 }
 
@@ -133,7 +133,7 @@ pub fn section(
                             (time::moment(one.at.as_ref(), offset))
                             @if let Some(by) = &one.by { br; small { (people.get(&by.id).unwrap_or(&by.id)) } }
                         }
-                        td.actions { a href=(printing(one.file.as_ref(), &page)) { (l.t("Напечатать снова", "Print again")) } }
+                        td.actions { a href=(print_url(one.file.as_ref(), &page)) { (l.t("Напечатать снова", "Print again")) } }
                     } } }
                 }
             }
@@ -168,16 +168,16 @@ pub fn section(
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Wanted {
+struct PrintForm {
     request: String,
     form: String,
     note: String,
     back: String,
 }
 
-async fn print(signed: Signed, Path(id): Path<String>, Form(wanted): Form<Wanted>) -> Shown {
-    signed.needs(WORKERS)?;
-    let back = own(&wanted.back).map_or_else(|| format!("/cases/{id}"), str::to_owned);
+async fn print(signed: SignedIn, Path(id): Path<String>, Form(wanted): Form<PrintForm>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
+    let back = local_path(&wanted.back).map_or_else(|| format!("/cases/{id}"), str::to_owned);
     let request = v1::PrintCaseFormRequest {
         meta: forms::meta(&wanted.request, 0),
         case_id: id,
@@ -187,24 +187,27 @@ async fn print(signed: Signed, Path(id): Path<String>, Form(wanted): Form<Wanted
     };
     let made = signed.call(request).await?;
     let Some(print) = made.print else {
-        return Err(Trouble::new(signed.l, signed.l.t(
+        return Err(PageError::new(signed.l, signed.l.t(
             "Бланк сейчас не удаётся сохранить в деле. Расписка печатается и без этого, по её ссылке справа.",
             "The form cannot be kept with the case now. A receipt prints without that, by its link on the right.",
         )));
     };
-    Ok(Redirect::to(&printing(print.file.as_ref(), &back)).into_response())
+    Ok(Redirect::to(&print_url(print.file.as_ref(), &back)).into_response())
 }
 
-async fn signed(Path(id): Path<String>, brought: Brought) -> Shown {
-    let signed = &brought.signed;
-    signed.needs(WORKERS)?;
-    let (print, scans) = (brought.text("print").parse().unwrap_or_default(), brought.files("signed"));
+async fn signed(Path(id): Path<String>, form: UploadForm) -> PageResult {
+    let signed = &form.signed;
+    signed.require_role(CASE_ROLES)?;
+    let (print, scans) = (form.text("print").parse().unwrap_or_default(), form.files("signed"));
     if scans.is_empty() {
-        return Err(Trouble::new(signed.l, signed.l.t("Выберите файл скана", "Choose the file of the scan")));
+        return Err(PageError::new(
+            signed.l,
+            signed.l.t("Выберите файл скана", "Choose the file of the scan"),
+        ));
     }
     for (n, scan) in (0..).zip(scans) {
         let file = Some(files::named(&scan));
-        let meta = forms::meta(brought.text("request"), n);
+        let meta = forms::meta(form.text("request"), n);
         signed.call(v1::AttachSignedSheetRequest { meta, case_id: id.clone(), print, file }).await?;
     }
     Ok(Redirect::to(&format!("/cases/{id}")).into_response())

@@ -1,16 +1,16 @@
 //! Prints a paper copy of an electronic result or extract (R-C8). The officer chooses the original and enters
 //! the details of its signature's certificate.
 
-use super::{WORKERS, own, printing};
+use super::{CASE_ROLES, local_path, print_url};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     server::App,
     ui::{
         labels, page,
-        parts::{Field, field, nothing, request},
+        parts::{Field, empty_message, field, request},
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -24,12 +24,12 @@ use serde::Deserialize;
 use std::sync::Arc;
 
 pub fn routes() -> Router<Arc<App>> {
-    Router::new().route("/cases/{id}/copy", get(ask).post(make))
+    Router::new().route("/cases/{id}/copy", get(show).post(make))
 }
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Told {
+struct CopyForm {
     request: String,
     back: String,
     /// The chosen original: `document:3`, `answer:1` or `letter:2` (an inbound message).
@@ -42,9 +42,9 @@ struct Told {
 
 /// Lists the electronic documents received for a case, most likely first, as pairs of form value and label.
 /// Documents that the applicant submitted at the window are excluded, because they are on paper.
-async fn originals(signed: &Signed, case: &v1::Case) -> Shown<Vec<(String, String)>> {
+async fn originals(signed: &SignedIn, case: &v1::Case) -> PageResult<Vec<(String, String)>> {
     let (l, case_id) = (signed.l, case.case_id.clone());
-    let (scans, dealt) = tokio::try_join!(
+    let (scans, exchanges) = tokio::try_join!(
         signed.call(v1::ListScansRequest { case_id: case_id.clone(), ..Default::default() }),
         signed.call(v1::ListExchangesRequest { case_id, read: None })
     )?;
@@ -64,26 +64,26 @@ async fn originals(signed: &Signed, case: &v1::Case) -> Shown<Vec<(String, Strin
         };
         let files: Vec<_> = scan.files.iter().map(|file| file.name.as_str()).collect();
         let pages = format!("{} {}", l.t("страниц:", "pages:"), scan.pages.len());
-        let words = format!("{kind} {}: {}, {pages}", document.reference, files.join(", "));
-        found.push((format!("document:{}", document.number), words));
+        let label = format!("{kind} {}: {}, {pages}", document.reference, files.join(", "));
+        found.push((format!("document:{}", document.number), label));
     }
-    for one in dealt.exchanges.iter().rev().filter(|one| one.received.is_some() && !one.forgotten) {
-        let asked = case.interagency_requests.iter().find(|asked| asked.number == one.number);
-        let subject = asked.map_or("", |asked| &asked.subject);
+    for one in exchanges.exchanges.iter().rev().filter(|one| one.received.is_some() && !one.forgotten) {
+        let outbound = case.interagency_requests.iter().find(|outbound| outbound.number == one.number);
+        let subject = outbound.map_or("", |outbound| &outbound.subject);
         found.push((
             format!("answer:{}", one.number),
             format!("{}: {subject}", l.t("Ответ на запрос", "Answer")),
         ));
     }
-    for one in dealt.letters.iter().rev().filter(|one| !one.forgotten) {
-        let words = format!("{}: {}", l.t("Сообщение ведомства", "Letter"), one.subject);
-        found.push((format!("letter:{}", one.number), words));
+    for one in exchanges.letters.iter().rev().filter(|one| !one.forgotten) {
+        let label = format!("{}: {}", l.t("Сообщение ведомства", "Letter"), one.subject);
+        found.push((format!("letter:{}", one.number), label));
     }
     Ok(found)
 }
 
-async fn ask(signed: Signed, Path(id): Path<String>, Query(told): Query<Told>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn show(signed: SignedIn, Path(id): Path<String>, Query(told): Query<CopyForm>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let case =
         signed.call(v1::GetCaseRequest { case_id: id.clone(), read: None }).await?.case.unwrap_or_default();
@@ -94,7 +94,7 @@ async fn ask(signed: Signed, Path(id): Path<String>, Query(told): Query<Told>) -
         h1 { (title) }
         p.subject { a href=(page) { (l.t("Дело ", "Case ")) (labels::number(&case.number)) } " · " (case.service_name) }
         @if originals.is_empty() {
-            (nothing(l.t(
+            (empty_message(l.t(
                 "Электронных документов по делу не поступало. Файл результата добавляют на странице дела.",
                 "No electronic document has come for this case. The file of a result is added on the case's page.",
             )))
@@ -125,17 +125,17 @@ async fn ask(signed: Signed, Path(id): Path<String>, Query(told): Query<Told>) -
     Ok(page::full(&signed, title, content))
 }
 
-async fn make(signed: Signed, Path(id): Path<String>, Form(told): Form<Told>) -> Shown {
-    signed.needs(WORKERS)?;
-    let chosen = told.original.split_once(':').and_then(|(kind, number)| Some((kind, number.parse().ok()?)));
+async fn make(signed: SignedIn, Path(id): Path<String>, Form(form): Form<CopyForm>) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
+    let chosen = form.original.split_once(':').and_then(|(kind, number)| Some((kind, number.parse().ok()?)));
     let of = match chosen {
         Some(("document", number)) => Of::Document(number),
         Some(("answer", number)) => Of::Answer(number),
         Some(("letter", number)) => Of::Letter(number),
-        _ => return Err(Trouble::new(signed.l, signed.l.t("Выберите документ", "Choose the document"))),
+        _ => return Err(PageError::new(signed.l, signed.l.t("Выберите документ", "Choose the document"))),
     };
-    let back = own(&told.back).map_or_else(|| format!("/cases/{id}"), str::to_owned);
-    let Told { request, extract, signer, certificate, valid, .. } = told;
+    let back = local_path(&form.back).map_or_else(|| format!("/cases/{id}"), str::to_owned);
+    let CopyForm { request, extract, signer, certificate, valid, .. } = form;
     let request = v1::PrintCaseFormRequest {
         meta: forms::meta(&request, 0),
         case_id: id,
@@ -150,5 +150,5 @@ async fn make(signed: Signed, Path(id): Path<String>, Form(told): Form<Told>) ->
         ..Default::default()
     };
     let print = signed.call(request).await?.print.unwrap_or_default();
-    Ok(Redirect::to(&printing(print.file.as_ref(), &back)).into_response())
+    Ok(Redirect::to(&print_url(print.file.as_ref(), &back)).into_response())
 }

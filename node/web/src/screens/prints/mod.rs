@@ -11,15 +11,15 @@
 mod case;
 mod copy;
 
-pub use case::{beside_receipt, kept_once, list, section};
+pub use case::{beside_receipt, list, section, stored_sheet};
 
-use super::address;
+use super::url_with;
 use crate::{
     assets,
-    error::Shown,
+    error::PageResult,
     server::App,
     ui::{Language, page},
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Router,
@@ -31,11 +31,11 @@ use okno_client::v1;
 use serde::Deserialize;
 use std::sync::Arc;
 
-const WORKERS: &[&str] = &["officer", "head"];
+const CASE_ROLES: &[&str] = &["officer", "head"];
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/print/{file}", get(kept))
+        .route("/print/{file}", get(show_stored))
         .route("/consultation", get(consultation))
         .merge(case::routes())
         .merge(copy::routes())
@@ -55,37 +55,37 @@ pub fn sheet(l: Language, html: &str, print: bool) -> Markup {
 }
 
 /// Renders the button that prints the page's sheet.
-pub fn button(words: &str) -> Markup {
-    html! { button type="button" data-print-now data-key="F9" autofocus { (words) " " kbd { "F9" } } }
+pub fn button(label: &str) -> Markup {
+    html! { button type="button" data-print-now data-key="F9" autofocus { (label) " " kbd { "F9" } } }
 }
 
 /// Returns the URL that prints a stored sheet. `back` is the page to return to afterwards.
-pub fn printing(file: Option<&v1::FileRef>, back: &str) -> String {
-    address(&format!("/print/{}", file.map_or("", |file| &file.id)), &[("print", "1"), ("back", back)])
+pub fn print_url(file: Option<&v1::FileRef>, back: &str) -> String {
+    url_with(&format!("/print/{}", file.map_or("", |file| &file.id)), &[("print", "1"), ("back", back)])
 }
 
 /// Returns `path` if it is a local path that no browser could interpret as another host.
-fn own(path: &str) -> Option<&str> {
+fn local_path(path: &str) -> Option<&str> {
     let plain = path.bytes().all(|byte| byte.is_ascii_graphic() && byte != b'\\');
     (plain && path.starts_with('/') && !path.starts_with("//")).then_some(path)
 }
 
-fn printed(signed: &Signed, title: &str, html: &str, ask: &Ask) -> Markup {
+fn printed(signed: &SignedIn, title: &str, html: &str, query: &PrintQuery) -> Markup {
     let l = signed.l;
     let content = html! {
         h1.unseen { (title) }
         p.after.unprinted {
             (button(l.t("Напечатать", "Print"))) " "
-            @if let Some(back) = own(&ask.back) { a #back href=(back) { (l.t("Назад", "Back")) } }
+            @if let Some(back) = local_path(&query.back) { a #back href=(back) { (l.t("Назад", "Back")) } }
         }
-        (sheet(l, html, !ask.print.is_empty()))
+        (sheet(l, html, !query.print.is_empty()))
     };
     page::full(signed, title, content)
 }
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Ask {
+struct PrintQuery {
     /// If it is non-empty, the sheet prints as soon as the page opens.
     print: String,
     back: String,
@@ -94,22 +94,26 @@ struct Ask {
     number: u32,
 }
 
-async fn kept(signed: Signed, Path(file): Path<String>, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn show_stored(
+    signed: SignedIn,
+    Path(file): Path<String>,
+    Query(query): Query<PrintQuery>,
+) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let html = signed.call(v1::GetSheetRequest { file, read: None }).await?.sheet;
-    Ok(printed(&signed, signed.l.t("Печать бланка", "Printing a form"), &html, &ask))
+    Ok(printed(&signed, signed.l.t("Печать бланка", "Printing a form"), &html, &query))
 }
 
-async fn consultation(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn consultation(signed: SignedIn, Query(query): Query<PrintQuery>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let request = v1::RenderConsultationRequest {
         office: signed.office()?.code.clone(),
-        service: ask.service.clone(),
-        number: ask.number,
+        service: query.service.clone(),
+        number: query.number,
         note: String::new(),
     };
     let html = signed.call(request).await?.sheet;
-    Ok(printed(&signed, signed.l.t("Памятка о консультации", "Consultation"), &html, &ask))
+    Ok(printed(&signed, signed.l.t("Памятка о консультации", "Consultation"), &html, &query))
 }
 
 #[cfg(test)]
@@ -118,9 +122,9 @@ mod tests {
 
     #[test]
     fn the_way_back_stays_on_our_pages() {
-        assert_eq!(own("/cases/1?a=b"), Some("/cases/1?a=b"));
+        assert_eq!(local_path("/cases/1?a=b"), Some("/cases/1?a=b"));
         for other in ["", "//other.example", "/\\other.example", "/\t/other.example", "javascript:1"] {
-            assert_eq!(own(other), None, "{other}");
+            assert_eq!(local_path(other), None, "{other}");
         }
     }
 }

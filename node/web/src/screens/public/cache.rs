@@ -16,10 +16,10 @@ use std::{
 
 /// The cache lifetime of office data, whose waiting times change by the minute. Services and statistics
 /// rarely change within an hour, so they get the longer one below.
-const OFFICES_FOR: Duration = Duration::from_secs(30);
-const OTHERS_FOR: Duration = Duration::from_secs(300);
+const OFFICES_TTL: Duration = Duration::from_secs(30);
+const OTHERS_TTL: Duration = Duration::from_secs(300);
 /// The delay before a node that failed to respond is queried again.
-const AFTER_FAILURE: Duration = Duration::from_secs(3);
+const FAILURE_TTL: Duration = Duration::from_secs(3);
 /// The maximum number of cached parts: the published months, offices and services, plus room for the months
 /// to roll over.
 const PARTS_MAX: usize = 32;
@@ -28,7 +28,7 @@ const PARTS_MAX: usize = 32;
 pub enum Part {
     /// The statistics of the month that starts on this day. This variant sorts first, so the oldest month is
     /// evicted first.
-    Figures(Date),
+    Statistics(Date),
     Offices,
     Services,
 }
@@ -38,11 +38,11 @@ pub struct Edition {
     content: v1::GetPublicationResponse,
     until: Instant,
     /// The renderings by name. The content bounds their number: a few formats, plus two per service.
-    sheets: Mutex<BTreeMap<String, Sheet>>,
+    renderings: Mutex<BTreeMap<String, Rendering>>,
 }
 
 #[derive(Clone)]
-pub struct Sheet {
+pub struct Rendering {
     pub bytes: Bytes,
     /// The ETag, including its quotation marks. It is a hash of the bytes, so all nodes produce the same one.
     pub tag: String,
@@ -53,23 +53,23 @@ impl Edition {
         self.until.saturating_duration_since(Instant::now())
     }
 
-    pub fn sheet(
+    pub fn rendering(
         &self,
         name: String,
         write: impl FnOnce(&v1::GetPublicationResponse) -> Option<String>,
-    ) -> Option<Sheet> {
-        let mut sheets = self.sheets.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(sheet) = sheets.get(&name) {
-            return Some(sheet.clone());
+    ) -> Option<Rendering> {
+        let mut renderings = self.renderings.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some(rendering) = renderings.get(&name) {
+            return Some(rendering.clone());
         }
         let text = write(&self.content)?;
         let tag = format!("\"{}\"", hex::encode(&Sha256::digest(&text)[..12]));
-        Some(sheets.entry(name).or_insert(Sheet { bytes: text.into(), tag }).clone())
+        Some(renderings.entry(name).or_insert(Rendering { bytes: text.into(), tag }).clone())
     }
 }
 
 #[derive(Default)]
-struct Place {
+struct Slot {
     /// The cached response, or `None` if the last query failed.
     edition: Option<Arc<Edition>>,
     /// The time at which the entry expires and the node is queried again.
@@ -77,40 +77,40 @@ struct Place {
 }
 
 #[derive(Default)]
-pub struct Shelf(Mutex<BTreeMap<Part, Arc<tokio::sync::Mutex<Place>>>>);
+pub struct Cache(Mutex<BTreeMap<Part, Arc<tokio::sync::Mutex<Slot>>>>);
 
-impl Shelf {
+impl Cache {
     /// Returns the cached data of a part, querying the node if it has expired. Returns `None` if the node is
     /// not responding.
     pub async fn edition(&self, client: &Client, part: Part) -> Option<Arc<Edition>> {
-        let place = {
-            let mut places = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            if places.len() > PARTS_MAX {
-                places.pop_first();
+        let slot = {
+            let mut slots = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            if slots.len() > PARTS_MAX {
+                slots.pop_first();
             }
-            places.entry(part).or_default().clone()
+            slots.entry(part).or_default().clone()
         };
-        let mut place = place.lock_owned().await;
-        if place.until.is_some_and(|until| Instant::now() < until) {
-            return place.edition.clone();
+        let mut slot = slot.lock_owned().await;
+        if slot.until.is_some_and(|until| Instant::now() < until) {
+            return slot.edition.clone();
         }
-        let (asked, month, lasts) = match part {
-            Part::Offices => (v1::PublicationPart::Offices, String::new(), OFFICES_FOR),
-            Part::Services => (v1::PublicationPart::Services, String::new(), OTHERS_FOR),
-            Part::Figures(month) => (v1::PublicationPart::Figures, month_name(month), OTHERS_FOR),
+        let (api_part, month, ttl) = match part {
+            Part::Offices => (v1::PublicationPart::Offices, String::new(), OFFICES_TTL),
+            Part::Services => (v1::PublicationPart::Services, String::new(), OTHERS_TTL),
+            Part::Statistics(month) => (v1::PublicationPart::Figures, month_name(month), OTHERS_TTL),
         };
         let client = client.clone();
         // Run the query in its own task, so that a client who disconnects does not cancel it.
-        let asking = tokio::spawn(async move {
-            let answer = client.call(v1::GetPublicationRequest { part: asked.into(), month }).await;
+        let fetch = tokio::spawn(async move {
+            let answer = client.call(v1::GetPublicationRequest { part: api_part.into(), month }).await;
             let answer = answer.inspect_err(|error| tracing::warn!(%error, ?part, "nothing to publish")).ok();
-            let until = Instant::now() + if answer.is_some() { lasts } else { AFTER_FAILURE };
+            let until = Instant::now() + if answer.is_some() { ttl } else { FAILURE_TTL };
             let edition = answer.map(|answer| {
-                Arc::new(Edition { content: answer.response, until, sheets: Mutex::default() })
+                Arc::new(Edition { content: answer.response, until, renderings: Mutex::default() })
             });
-            *place = Place { edition: edition.clone(), until: Some(until) };
+            *slot = Slot { edition: edition.clone(), until: Some(until) };
             edition
         });
-        asking.await.ok().flatten()
+        fetch.await.ok().flatten()
     }
 }

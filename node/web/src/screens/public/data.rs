@@ -8,7 +8,7 @@ pub fn of(part: Part, all: &v1::GetPublicationResponse) -> Value {
     match part {
         Part::Offices => json!({ "offices": all.offices.iter().map(office).collect::<Value>() }),
         Part::Services => json!({ "services": all.services.iter().map(service).collect::<Value>() }),
-        Part::Figures(month) => {
+        Part::Statistics(month) => {
             let values = |row: &v1::PublishedFigures| -> Map<_, _> {
                 row.figures.iter().map(|figure| (figure.code.clone(), json!(figure.value))).collect()
             };
@@ -30,12 +30,16 @@ fn text(text: Option<&v1::Text>) -> Value {
 }
 
 /// Converts an enum name to its JSON form, e.g. `DAY_KIND_WORKING` → `working`.
-fn word(name: &str, prefix: &str) -> String {
+fn enum_name(name: &str, prefix: &str) -> String {
     name.trim_start_matches(prefix).to_lowercase()
 }
 
 fn term(term: Option<&v1::Term>) -> Value {
-    json!(term.map(|term| json!({ "days": term.days, "kind": word(term.kind().as_str_name(), "DAY_KIND_") })))
+    json!(
+        term.map(
+            |term| json!({ "days": term.days, "kind": enum_name(term.kind().as_str_name(), "DAY_KIND_") })
+        )
+    )
 }
 
 fn office(office: &v1::PublishedOffice) -> Value {
@@ -57,8 +61,8 @@ fn service(service: &v1::Service) -> Value {
         json!({
             "code": document.code,
             "name": text(document.name.as_ref()),
-            "need": word(document.need().as_str_name(), "DOCUMENT_NEED_"),
-            "form": word(document.presentation().as_str_name(), "DOCUMENT_PRESENTATION_"),
+            "need": enum_name(document.need().as_str_name(), "DOCUMENT_NEED_"),
+            "form": enum_name(document.presentation().as_str_name(), "DOCUMENT_PRESENTATION_"),
         })
     };
     json!({
@@ -69,7 +73,7 @@ fn service(service: &v1::Service) -> Value {
         "delivery": term(service.delivery.as_ref()),
         "term_verified": service.term_verified,
         "act": service.source.as_ref().map(|source| &source.act),
-        "receivers": service.receivers().map(|kind| word(kind.as_str_name(), "RECEIVER_KIND_")).collect::<Value>(),
+        "receivers": service.receivers().map(|kind| enum_name(kind.as_str_name(), "RECEIVER_KIND_")).collect::<Value>(),
         "representative": service.representative,
         "documents": service.documents.iter().map(document).collect::<Value>(),
         "storage": term(service.storage.as_ref().and_then(|storage| storage.term.as_ref())),

@@ -1,7 +1,7 @@
 //! Public data (R-I15, `docs/administrator/publication.md`): offices, services and monthly statistics, as
 //! HTML pages and as JSON.
 //!
-//! `shelf` caches the cluster's responses, `limit` is the rate limiter, and `pages` and `data` render the two
+//! `cache` caches the cluster's responses, `limit` is the rate limiter, and `pages` and `data` render the two
 //! formats.
 //!
 //! A response depends only on its URL: no cookie is read or set, and the language is a query parameter. Any
@@ -13,7 +13,7 @@ mod limit;
 mod pages;
 
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     server::{App, Remote},
     ui::{Language, time},
 };
@@ -23,10 +23,10 @@ use axum::{
     response::{IntoResponse, Response},
     routing::get,
 };
-use cache::{Part, Shelf};
+use cache::{Cache, Part};
 use http::{HeaderValue, StatusCode, header, request::Parts};
 use jiff::{ToSpan, civil::Date};
-use limit::Limit;
+use limit::RateLimiter;
 use okno_client::v1::GetPublicationResponse;
 use serde::Deserialize;
 use std::{sync::Arc, time::Instant};
@@ -43,8 +43,8 @@ const JSON: &str = "application/json; charset=utf-8";
 
 #[derive(Default)]
 struct Shared {
-    shelf: Shelf,
-    limit: Limit,
+    cache: Cache,
+    limit: RateLimiter,
 }
 
 pub fn routes() -> Router<Arc<App>> {
@@ -52,29 +52,29 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/public", get(offices))
         .route("/public/services", get(services))
         .route("/public/services/{code}", get(service))
-        .route("/public/figures", get(figures))
+        .route("/public/figures", get(statistics))
         .route("/public/data/{name}", get(file))
         .layer(Extension(Arc::<Shared>::default()))
 }
 
 #[derive(Deserialize, Default)]
 #[serde(default)]
-struct Ask {
+struct PublicQuery {
     lang: String,
     month: String,
 }
 
 /// An extractor for a public request that has passed the rate limit.
-struct Reader {
+struct PublicRequest {
     app: Arc<App>,
     shared: Arc<Shared>,
     l: Language,
     month: String,
     /// The value of the `If-None-Match` header.
-    has: String,
+    if_none_match: String,
 }
 
-impl FromRequestParts<Arc<App>> for Reader {
+impl FromRequestParts<Arc<App>> for PublicRequest {
     type Rejection = Response;
 
     async fn from_request_parts(parts: &mut Parts, app: &Arc<App>) -> Result<Self, Response> {
@@ -91,14 +91,15 @@ impl FromRequestParts<Arc<App>> for Reader {
                 (StatusCode::TOO_MANY_REQUESTS, [(header::RETRY_AFTER, seconds)], text).into_response()
             );
         }
-        let Query(ask) = Query::<Ask>::try_from_uri(&parts.uri).map_err(IntoResponse::into_response)?;
-        let has = parts.headers.get(header::IF_NONE_MATCH).and_then(|value| value.to_str().ok());
+        let Query(query) =
+            Query::<PublicQuery>::try_from_uri(&parts.uri).map_err(IntoResponse::into_response)?;
+        let if_none_match = parts.headers.get(header::IF_NONE_MATCH).and_then(|value| value.to_str().ok());
         Ok(Self {
             app: app.clone(),
             shared,
-            l: if ask.lang == "en" { Language::English } else { Language::Russian },
-            month: ask.month,
-            has: has.unwrap_or_default().to_owned(),
+            l: if query.lang == "en" { Language::English } else { Language::Russian },
+            month: query.month,
+            if_none_match: if_none_match.unwrap_or_default().to_owned(),
         })
     }
 }
@@ -113,16 +114,16 @@ fn month_name(month: Date) -> String {
     month.strftime("%Y-%m").to_string()
 }
 
-impl Reader {
-    fn month(&self) -> Shown<Date> {
+impl PublicRequest {
+    fn month(&self) -> PageResult<Date> {
         if self.month.is_empty() {
             return Ok(time::today(LATEST_CLOCK).first_of_month());
         }
-        let words = self.l.t(
+        let message = self.l.t(
             "Показатели публикуются за последние 24 месяца; месяц пишется как 2026-12",
             "Numbers are published for the last 24 months; a month is written as 2026-12",
         );
-        let unknown = || Trouble { status: StatusCode::NOT_FOUND, ..Trouble::new(self.l, words) };
+        let unknown = || PageError { status: StatusCode::NOT_FOUND, ..PageError::new(self.l, message) };
         months().find(|month| month_name(*month) == self.month).ok_or_else(unknown)
     }
 
@@ -134,28 +135,29 @@ impl Reader {
         part: Part,
         (name, kind): (&str, &'static str),
         write: impl FnOnce(&GetPublicationResponse) -> Option<String>,
-    ) -> Shown {
-        let edition = self.shared.shelf.edition(&self.app.client, part).await;
-        let words =
+    ) -> PageResult {
+        let edition = self.shared.cache.edition(&self.app.client, part).await;
+        let message =
             self.l.t("Сведения сейчас недоступны, попробуйте позже", "Not available now: try again later");
-        let away = || Trouble { status: StatusCode::SERVICE_UNAVAILABLE, ..Trouble::new(self.l, words) };
-        let edition = edition.ok_or_else(away)?;
-        let sheet = edition.sheet(format!("{name} {}", self.l.tag()), write);
-        let sheet = sheet.ok_or_else(|| Trouble::not_found(self.l))?;
+        let unavailable =
+            || PageError { status: StatusCode::SERVICE_UNAVAILABLE, ..PageError::new(self.l, message) };
+        let edition = edition.ok_or_else(unavailable)?;
+        let rendering = edition.rendering(format!("{name} {}", self.l.tag()), write);
+        let rendering = rendering.ok_or_else(|| PageError::not_found(self.l))?;
         // The ETag is weak because the same content is sent both compressed and uncompressed.
         let headers = [
-            (header::ETAG, format!("W/{}", sheet.tag)),
+            (header::ETAG, format!("W/{}", rendering.tag)),
             (header::CACHE_CONTROL, format!("public, max-age={}", edition.fresh_for().as_secs())),
         ];
         let known = self
-            .has
+            .if_none_match
             .split(',')
             .map(|tag| tag.trim().trim_start_matches("W/"))
-            .any(|tag| tag == sheet.tag || tag == "*");
+            .any(|tag| tag == rendering.tag || tag == "*");
         let mut response = if known {
             (StatusCode::NOT_MODIFIED, headers).into_response()
         } else {
-            (headers, [(header::CONTENT_TYPE, kind)], sheet.bytes).into_response()
+            (headers, [(header::CONTENT_TYPE, kind)], rendering.bytes).into_response()
         };
         if kind == JSON {
             // Allow scripts on other sites to read the JSON, since it is public.
@@ -165,17 +167,17 @@ impl Reader {
     }
 }
 
-async fn offices(reader: Reader) -> Shown {
+async fn offices(reader: PublicRequest) -> PageResult {
     let page = |all: &GetPublicationResponse| Some(pages::offices(reader.l, &all.offices).into_string());
     reader.answer(Part::Offices, ("page", HTML), page).await
 }
 
-async fn services(reader: Reader) -> Shown {
+async fn services(reader: PublicRequest) -> PageResult {
     let page = |all: &GetPublicationResponse| Some(pages::services(reader.l, &all.services).into_string());
     reader.answer(Part::Services, ("page", HTML), page).await
 }
 
-async fn service(reader: Reader, Path(code): Path<String>) -> Shown {
+async fn service(reader: PublicRequest, Path(code): Path<String>) -> PageResult {
     let page = |all: &GetPublicationResponse| {
         let service = all.services.iter().find(|service| service.code == code)?;
         Some(pages::service(reader.l, service).into_string())
@@ -183,19 +185,19 @@ async fn service(reader: Reader, Path(code): Path<String>) -> Shown {
     reader.answer(Part::Services, (&format!("page/{code}"), HTML), page).await
 }
 
-async fn figures(reader: Reader) -> Shown {
+async fn statistics(reader: PublicRequest) -> PageResult {
     let month = reader.month()?;
     let page =
-        |all: &GetPublicationResponse| Some(pages::figures(reader.l, month, &all.figures).into_string());
-    reader.answer(Part::Figures(month), ("page", HTML), page).await
+        |all: &GetPublicationResponse| Some(pages::statistics(reader.l, month, &all.figures).into_string());
+    reader.answer(Part::Statistics(month), ("page", HTML), page).await
 }
 
-async fn file(reader: Reader, Path(name): Path<String>) -> Shown {
+async fn file(reader: PublicRequest, Path(name): Path<String>) -> PageResult {
     let part = match name.as_str() {
         "offices.json" => Part::Offices,
         "services.json" => Part::Services,
-        "figures.json" => Part::Figures(reader.month()?),
-        _ => return Err(Trouble::not_found(reader.l)),
+        "figures.json" => Part::Statistics(reader.month()?),
+        _ => return Err(PageError::not_found(reader.l)),
     };
     reader.answer(part, ("data", JSON), |all| Some(data::of(part, all).to_string())).await
 }

@@ -2,10 +2,10 @@
 
 use super::{month_name, months};
 use crate::{
-    screens::address,
+    screens::url_with,
     ui::{
         Language, counted, page,
-        parts::{choice, nothing},
+        parts::{choice, empty_message},
         time,
     },
 };
@@ -22,7 +22,7 @@ pub fn clock(minute: u32) -> String {
 }
 
 fn link(l: Language, path: &str, month: &str) -> String {
-    address(path, &[("month", month), ("lang", l.t("", "en"))]).trim_end_matches('?').to_owned()
+    url_with(path, &[("month", month), ("lang", l.t("", "en"))]).trim_end_matches('?').to_owned()
 }
 
 fn text(l: Language, text: Option<&v1::Text>) -> &str {
@@ -53,7 +53,7 @@ fn frame(l: Language, (path, month): (&str, &str), title: &str, file: &str, cont
 
 pub fn offices(l: Language, offices: &[v1::PublishedOffice]) -> Markup {
     let content = html! {
-        @if offices.is_empty() { (nothing(l.t("Офисов пока нет", "There are no offices yet"))) }
+        @if offices.is_empty() { (empty_message(l.t("Офисов пока нет", "There are no offices yet"))) }
         div.offices { @for one in offices { (office(l, one)) } }
     };
     frame(
@@ -187,9 +187,9 @@ pub fn service(l: Language, service: &v1::Service) -> Markup {
     frame(l, (&path, ""), text(l, service.name.as_ref()), "services.json", content)
 }
 
-pub fn figures(l: Language, month: Date, rows: &[v1::PublishedFigures]) -> Markup {
-    let shown = |month: Date| month.strftime("%m.%Y").to_string();
-    let all: Vec<_> = months().map(|month| (month_name(month), shown(month))).collect();
+pub fn statistics(l: Language, month: Date, rows: &[v1::PublishedFigures]) -> Markup {
+    let month_label = |month: Date| month.strftime("%m.%Y").to_string();
+    let all: Vec<_> = months().map(|month| (month_name(month), month_label(month))).collect();
     let value = |figure: &v1::PublishedFigure| {
         figure.value.map_or("—".to_owned(), |value| value.to_string().replace('.', l.t(",", ".")))
     };
@@ -209,6 +209,6 @@ pub fn figures(l: Language, month: Date, rows: &[v1::PublishedFigures]) -> Marku
             } } }
         } }
     };
-    let title = format!("{} {}", l.t("МФЦ в цифрах за", "The centres in numbers,"), shown(month));
+    let title = format!("{} {}", l.t("МФЦ в цифрах за", "The centres in numbers,"), month_label(month));
     frame(l, ("/public/figures", &name), &title, "figures.json", content)
 }

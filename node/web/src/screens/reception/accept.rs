@@ -7,13 +7,13 @@
 
 use super::{
     documents,
-    draft::{Fields, Reception, Sent},
+    draft::{Fields, Reception, StepForm},
     people,
     scans::{self, Scans},
     service, visits,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::notices,
     screens::scans::case,
@@ -31,22 +31,22 @@ use okno_client::v1::{
 };
 
 /// The call number of the acceptance within a form. It comes after all documents that a case may have.
-const ACCEPTANCE: u32 = 1_000;
+const ACCEPTANCE_CALL: u32 = 1_000;
 
 /// The maximum length of a refusal's reason that the cluster accepts, in characters.
 const GROUND_MAX: usize = 4_000;
 
 /// Returns the validated reason for refusing the application, or `None` if the officer pressed the accept
 /// button.
-fn ground(l: Language, sent: &Sent) -> Shown<Option<&str>> {
+fn ground(l: Language, sent: &StepForm) -> PageResult<Option<&str>> {
     let ground = sent.fields.get("ground").trim();
-    let wrong = |words| Err(Trouble::new(l, "").at("ground", words));
+    let invalid = |message| Err(PageError::new(l, "").with_field("ground", message));
     if sent.fields.get("verdict") != "refuse" {
         Ok(None)
     } else if ground.is_empty() {
-        wrong(l.t("Напишите причину", "Say why"))
+        invalid(l.t("Напишите причину", "Say why"))
     } else if ground.chars().count() > GROUND_MAX {
-        wrong(l.t("Слишком длинно", "Too long"))
+        invalid(l.t("Слишком длинно", "Too long"))
     } else {
         Ok(Some(ground))
     }
@@ -56,13 +56,13 @@ fn receipt(case: &str) -> Response {
     Redirect::to(&format!("/cases/{case}/receipt")).into_response()
 }
 
-pub async fn accept(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
-    if let Some(case) = reception.became(&sent.base) {
+pub async fn accept(mut reception: Reception, Form(sent): Form<StepForm>) -> PageResult {
+    if let Some(case) = reception.finished_case(&sent.base) {
         return Ok(receipt(case));
     }
-    reception.expect(&sent.base)?;
+    reception.check_base(&sent.base)?;
     ground(reception.l, &sent)?;
-    if !reception.is_sent() {
+    if !reception.is_sealed() {
         // Accept only the data that the officer saw on the page.
         if sent.fields.get("revision") != reception.revision() {
             return Err(reception.changed());
@@ -72,8 +72,8 @@ pub async fn accept(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
     }
     let contents = contents(&reception).await?;
     let case = match open(&mut reception, &contents).await {
-        Err(trouble) if trouble.status == StatusCode::UNPROCESSABLE_ENTITY => {
-            return refused(reception, trouble).await;
+        Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
+            return refused(reception, error).await;
         }
         opened => opened?,
     };
@@ -99,12 +99,12 @@ struct Contents {
     rows: Vec<String>,
 }
 
-async fn contents(reception: &Reception) -> Shown<Contents> {
+async fn contents(reception: &Reception) -> PageResult<Contents> {
     let (l, fields) = (reception.l, &reception.fields);
     let service = service::of(&reception.signed, fields.get("service")).await?;
     let today = time::today(reception.office.utc_offset_minutes);
-    let wrong = |_| {
-        Trouble::new(
+    let invalid = |_| {
+        PageError::new(
             l,
             l.t(
                 "Заполнено не всё: вернитесь к заявителю и документам",
@@ -112,15 +112,15 @@ async fn contents(reception: &Reception) -> Shown<Contents> {
             ),
         )
     };
-    let applicant = people::read(l, fields, today).map_err(wrong)?;
+    let applicant = people::read(l, fields, today).map_err(invalid)?;
     let rows = documents::rows(&service, fields);
-    let documents = documents::taken(l, &rows).map_err(wrong)?;
+    let documents = documents::taken(l, &rows).map_err(invalid)?;
     let rows = rows.into_iter().filter(|row| row.taken).map(|row| row.field).collect();
     Ok(Contents { service, applicant, documents, rows })
 }
 
 /// Returns the id of the case, opening it unless an earlier attempt already did.
-async fn open(reception: &mut Reception, contents: &Contents) -> Shown<String> {
+async fn open(reception: &mut Reception, contents: &Contents) -> PageResult<String> {
     let sent = reception.fields.get("sent").to_owned();
     if reception.fields.get("by") != reception.signed.me.id {
         if let Some(begun) = begun(reception, contents).await? {
@@ -141,7 +141,7 @@ async fn open(reception: &mut Reception, contents: &Contents) -> Shown<String> {
 }
 
 /// Finds the case that a colleague has already opened from this draft.
-async fn begun(reception: &Reception, contents: &Contents) -> Shown<Option<String>> {
+async fn begun(reception: &Reception, contents: &Contents) -> PageResult<Option<String>> {
     let fields = people::write(&contents.applicant);
     let number = visits::NUMBERS.map(|name| fields.get(name)).into_iter().find(|number| !number.is_empty());
     let Some(number) = number else { return Ok(None) };
@@ -161,11 +161,11 @@ async fn begun(reception: &Reception, contents: &Contents) -> Shown<Option<Strin
 /// contents.
 async fn fill(
     reception: &Reception,
-    sent: &Sent,
+    sent: &StepForm,
     id: &str,
     contents: Contents,
     scans: &Scans,
-) -> Shown<Option<u32>> {
+) -> PageResult<Option<u32>> {
     let case = visits::case(&reception.signed, id).await?;
     if case.state() != CaseState::Draft {
         return Ok(None);
@@ -176,12 +176,12 @@ async fn fill(
     }
     // On refusal the visitor takes the documents home, so no scans are attached.
     if let Some(ground) = ground(reception.l, sent)? {
-        let meta = forms::meta(&sent.request, ACCEPTANCE);
+        let meta = forms::meta(&sent.request, ACCEPTANCE_CALL);
         let verdict = Some(Verdict::Refuse(Refuse { reason: ground.to_owned() }));
         let request = v1::ReviewApplicationRequest { meta, case_id: id.to_owned(), verdict };
         return match reception.signed.call(request).await {
             // A concurrent attempt has already refused the case.
-            Err(trouble) if trouble.is("APPLICATION_NOT_WAITING") => Ok(None),
+            Err(error) if error.is("APPLICATION_NOT_WAITING") => Ok(None),
             done => done.map(|_| None),
         };
     }
@@ -191,33 +191,33 @@ async fn fill(
     notices::chosen(&reception.signed, &sent.request, id, &sent.fields).await?;
     // Use this submission's id rather than the sealed one, so that a retry is decided afresh after a refusal
     // such as a missing calendar.
-    let meta = forms::meta(&sent.request, ACCEPTANCE);
+    let meta = forms::meta(&sent.request, ACCEPTANCE_CALL);
     let step = Some(Step::Accept(v1::AcceptStep {}));
     match reception.signed.call(v1::AdvanceCaseRequest { meta, case_id: id.to_owned(), step }).await {
         // A concurrent attempt has already accepted the case.
-        Err(trouble) if trouble.is("CASE_STEP_IMPOSSIBLE") => Ok(None),
+        Err(error) if error.is("CASE_STEP_IMPOSSIBLE") => Ok(None),
         done => done.map(|_| None),
     }
 }
 
 /// Handles the cluster's refusal to open the case: unseals the draft and shows the errors at the fields that
 /// caused them.
-async fn refused(mut reception: Reception, trouble: Trouble) -> Shown {
+async fn refused(mut reception: Reception, error: PageError) -> PageResult {
     let l = reception.l;
-    let mut wrong = Fields::default();
-    let long = trouble.is("FIELD_TOO_LONG").then(|| l.t("Слишком длинно", "Too long"));
-    if ["APPLICANT_INVALID", "FIELD_INVALID", "FIELD_TOO_LONG"].contains(&trouble.reason.as_str()) {
+    let mut invalid = Fields::default();
+    let long = error.is("FIELD_TOO_LONG").then(|| l.t("Слишком длинно", "Too long"));
+    if ["APPLICANT_INVALID", "FIELD_INVALID", "FIELD_TOO_LONG"].contains(&error.reason.as_str()) {
         let represented = people::is_represented(&reception.fields);
-        for path in trouble.details.keys().filter(|path| path.starts_with("applicants")) {
+        for path in error.details.keys().filter(|path| path.starts_with("applicants")) {
             let field = people::field_of(path, represented);
-            wrong.set(format!("wrong.{field}"), long.unwrap_or_else(|| people::expected(l, &field)));
+            invalid.set(format!("wrong.{field}"), long.unwrap_or_else(|| people::expected(l, &field)));
         }
     }
-    if wrong.is_empty() {
-        reception.unseal(wrong).await?;
-        return Err(trouble);
+    if invalid.is_empty() {
+        reception.unseal(invalid).await?;
+        return Err(error);
     }
-    wrong.set("step", "applicant");
-    reception.unseal(wrong).await?;
+    invalid.set("step", "applicant");
+    reception.unseal(invalid).await?;
     Ok(Redirect::to(&reception.path("applicant")).into_response())
 }

@@ -6,12 +6,12 @@
 
 use super::{
     countries,
-    draft::{Fields, Reception, Sent},
+    draft::{Fields, Reception, StepForm},
     people::{self, KINDS, REPRESENTATIVE},
     service, visits,
 };
 use crate::{
-    error::Shown,
+    error::PageResult,
     ui::{
         Language,
         parts::{Field, choice, field},
@@ -27,15 +27,15 @@ use okno_client::v1;
 
 /// A field of the applicant form: its name, its labels, and the kinds of applicant that have it. The kind
 /// `rep` is a representative.
-pub struct Line {
+pub struct FieldSpec {
     pub name: &'static str,
     russian: &'static str,
     english: &'static str,
     of: &'static str,
 }
 
-impl Line {
-    pub fn words(&self, l: Language) -> &'static str {
+impl FieldSpec {
+    pub fn label(&self, l: Language) -> &'static str {
         l.t(self.russian, self.english)
     }
 
@@ -44,8 +44,13 @@ impl Line {
     }
 }
 
-const fn line(name: &'static str, russian: &'static str, english: &'static str, of: &'static str) -> Line {
-    Line { name, russian, english, of }
+const fn line(
+    name: &'static str,
+    russian: &'static str,
+    english: &'static str,
+    of: &'static str,
+) -> FieldSpec {
+    FieldSpec { name, russian, english, of }
 }
 
 const BEARERS: &str = "person foreign_person foreign_entity_representative rep";
@@ -55,7 +60,7 @@ const ORGANISATIONS: &str = "legal_entity foreign_entity_representative";
 const TRUSTED: &str = "foreign_entity_representative rep";
 
 /// The form's fields, grouped by row.
-pub const ROWS: [&[Line]; 7] = [
+pub const ROWS: [&[FieldSpec]; 7] = [
     &[
         line("document_kind", "Документ", "Document", BEARERS),
         line("document", "Серия и номер", "Series and number", BEARERS),
@@ -116,8 +121,8 @@ pub fn document_kind(l: Language, kind: &str) -> &str {
         .map_or(kind, |(_, russian, english)| l.t(russian, english))
 }
 
-pub async fn show(reception: Reception) -> Shown {
-    if reception.is_sent() {
+pub async fn show(reception: Reception) -> PageResult {
+    if reception.is_sealed() {
         return Ok(Redirect::to(&reception.path("check")).into_response());
     }
     let code = reception.fields.get("service");
@@ -132,20 +137,20 @@ pub async fn show(reception: Reception) -> Shown {
 fn form(reception: &Reception, service: &v1::Service) -> Markup {
     let (l, fields) = (reception.l, &reception.fields);
     let today = time::today(reception.office.utc_offset_minutes);
-    let kinds: Vec<_> = KINDS.iter().filter(|(kind, ..)| service::receives(service, kind)).collect();
+    let kinds: Vec<_> = KINDS.iter().filter(|(kind, ..)| service::is_eligible(service, kind)).collect();
     let kind = kinds.iter().map(|(kind, ..)| *kind).find(|one| *one == people::kind(fields));
     let kind = kind.or_else(|| kinds.first().map(|(kind, ..)| *kind)).unwrap_or("person");
-    let wrong = fields.within("wrong.");
-    let whole = wrong.is_empty() && people::read(l, fields, today).is_ok();
+    let errors = fields.within("wrong.");
+    let complete = errors.is_empty() && people::read(l, fields, today).is_ok();
     // Choose the initial focus: the first refused field, the Next button if the form is complete, or else the
     // identifying number.
-    let first = match wrong.iter().next() {
+    let first = match errors.iter().next() {
         Some((name, _)) => name,
-        None if whole => "",
+        None if complete => "",
         None if ["sole_trader", "legal_entity"].contains(&kind) => "inn",
         None => "document",
     };
-    let lines = |prefix: &'static str| lines(reception, kind, prefix, &wrong, first);
+    let lines = |prefix: &'static str| lines(reception, kind, prefix, &errors, first);
     html! {
         form.panel.applicant #applicant method="post" action=(reception.path("applicant")) data-steps data-draft=(reception.path("draft")) {
             // Without the script, Enter activates the form's first button.
@@ -170,7 +175,7 @@ fn form(reception: &Reception, service: &v1::Service) -> Markup {
     }
 }
 
-fn lines(reception: &Reception, kind: &str, prefix: &str, wrong: &Fields, first: &str) -> Markup {
+fn lines(reception: &Reception, kind: &str, prefix: &str, errors: &Fields, first: &str) -> Markup {
     let (l, fields) = (reception.l, &reception.fields);
     let filled = visits::filled(fields, prefix);
     let from = fields.get(&format!("{prefix}filled_from")).to_owned();
@@ -188,13 +193,13 @@ fn lines(reception: &Reception, kind: &str, prefix: &str, wrong: &Fields, first:
                         @if line.name == "document_kind" {
                             @let usual = if kind == "person" || !prefix.is_empty() { "passport" } else { "foreign_passport" };
                             @let chosen = if fields.has(&name) { fields.get(&name) } else { usual };
-                            (choice(&name, line.words(l), chosen, DOCUMENTS.iter().map(|(one, russian, english)| (*one, l.t(russian, english)))))
+                            (choice(&name, line.label(l), chosen, DOCUMENTS.iter().map(|(one, russian, english)| (*one, l.t(russian, english)))))
                         } @else {
                             (field(Field {
                                 name: &name,
-                                label: line.words(l),
+                                label: line.label(l),
                                 value: fields.get(&name),
-                                wrong: wrong.get(&name),
+                                error: errors.get(&name),
                                 filled: filled.has(&name),
                                 focus: name == first,
                                 digits: ["snils", "inn", "ogrn", "ogrnip"].contains(&line.name),
@@ -210,44 +215,44 @@ fn lines(reception: &Reception, kind: &str, prefix: &str, wrong: &Fields, first:
     }
 }
 
-pub async fn next(mut reception: Reception, Form(mut sent): Form<Sent>) -> Shown {
-    reception.expect(&sent.base)?;
+pub async fn next(mut reception: Reception, Form(mut form): Form<StepForm>) -> PageResult {
+    reception.check_base(&form.base)?;
     let go = |reception: &Reception, step: &str| -> Response {
         Redirect::to(&reception.path(step)).into_response()
     };
     // Clear the cluster's earlier errors, since the officer is resubmitting the fields.
     for (name, _) in reception.fields.within("wrong.").iter() {
-        sent.fields.set(format!("wrong.{name}"), "");
+        form.fields.set(format!("wrong.{name}"), "");
     }
-    if sent.fields.has("undo") {
-        for (name, _) in visits::filled(&sent.fields, sent.fields.get("undo")).iter() {
-            sent.fields.set(name, "");
+    if form.fields.has("undo") {
+        for (name, _) in visits::filled(&form.fields, form.fields.get("undo")).iter() {
+            form.fields.set(name, "");
         }
-        sent.fields.set("undo", "");
-        reception.keep(&sent.base, &sent.request, sent.fields).await?;
+        form.fields.set("undo", "");
+        reception.save(&form.base, &form.request, form.fields).await?;
         return Ok(go(&reception, "applicant"));
     }
     // The number was submitted before the script could prefill the other fields, so prefill them here.
-    if sent.go.is_empty() && people::name(&sent.fields).is_empty() {
+    if form.go.is_empty() && people::name(&form.fields).is_empty() {
         for name in visits::NUMBERS {
-            let Some(known) = visits::known(&reception.signed, name, sent.fields.get(name)).await? else {
+            let Some(known) = visits::known(&reception.signed, name, form.fields.get(name)).await? else {
                 continue;
             };
             for (name, text) in known.fields.iter().filter(|(name, _)| *name != "document_kind") {
-                if sent.fields.get(name).is_empty() {
-                    sent.fields.set(name, text);
-                    sent.fields.set(format!("filled.{name}"), text);
+                if form.fields.get(name).is_empty() {
+                    form.fields.set(name, text);
+                    form.fields.set(format!("filled.{name}"), text);
                 }
             }
-            sent.fields.set("filled_from", visits::source(&reception.signed, &known.case));
-            reception.keep(&sent.base, &sent.request, sent.fields).await?;
+            form.fields.set("filled_from", visits::source(&reception.signed, &known.case));
+            reception.save(&form.base, &form.request, form.fields).await?;
             return Ok(go(&reception, "applicant"));
         }
     }
-    let mut fields = sent.fields;
+    let mut fields = form.fields;
     let today = time::today(reception.office.utc_offset_minutes);
     let checked = people::read(reception.l, &fields, today);
-    let next = match (sent.go.as_str(), &checked) {
+    let next = match (form.go.as_str(), &checked) {
         ("", Ok(_)) => "documents",
         ("", Err(_)) => "applicant",
         _ => "service",
@@ -263,9 +268,9 @@ pub async fn next(mut reception: Reception, Form(mut sent): Form<Sent>) -> Shown
             }
         }
     }
-    reception.keep(&sent.base, &sent.request, fields).await?;
+    reception.save(&form.base, &form.request, fields).await?;
     match checked {
-        Err(wrong) if sent.go.is_empty() => Err(super::mend(&reception, wrong)),
+        Err(errors) if form.go.is_empty() => Err(super::invalid_fields(&reception, errors)),
         _ => Ok(go(&reception, next)),
     }
 }

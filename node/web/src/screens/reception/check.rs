@@ -10,7 +10,7 @@ use super::{
     service, visits,
 };
 use crate::{
-    error::Shown,
+    error::PageResult,
     screens::notices,
     ui::{
         Language, labels,
@@ -25,9 +25,9 @@ use okno_client::v1;
 use std::collections::BTreeMap;
 
 /// The ages at which a Russian passport expires. It remains usable for another 90 days.
-const PASSPORT_ENDS: [i32; 2] = [20, 45];
+const PASSPORT_EXPIRY_AGES: [i32; 2] = [20, 45];
 
-pub async fn show(reception: Reception) -> Shown {
+pub async fn show(reception: Reception) -> PageResult {
     let l = reception.l;
     let code = reception.fields.get("service");
     let today = time::today(reception.office.utc_offset_minutes);
@@ -41,10 +41,11 @@ pub async fn show(reception: Reception) -> Shown {
     let rows = documents::rows(&service, &reception.fields);
     let scans = Scans::of(&reception).await?;
     // Skip the search once the acceptance has begun, because it would find this reception's own case.
-    let others = if reception.is_sent() { Vec::new() } else { others(&reception, &service, &fields).await? };
+    let others =
+        if reception.is_sealed() { Vec::new() } else { other_cases(&reception, &service, &fields).await? };
     let offer = notices::offer(&reception.signed, &fields).await?;
     let content = html! {
-        @if reception.is_sent() {
+        @if reception.is_sealed() {
             p.note role="status" {
                 (l.t("Приём документов начат и не закончен. ", "The acceptance was begun and not finished. "))
                 (l.t("Нажмите «Принять документы» ещё раз: дело не задвоится.", "Press the button again: there will be one case."))
@@ -105,12 +106,12 @@ pub async fn show(reception: Reception) -> Shown {
     Ok(super::step(&reception, "check", Some(&service), content).into_response())
 }
 
-fn heading(reception: &Reception, words: &str, step: &str) -> Markup {
+fn heading(reception: &Reception, text: &str, step: &str) -> Markup {
     html! {
         h2 {
-            (words)
-            @if !reception.is_sent() {
-                " " a.change href=(reception.path(step)) { (reception.l.t("Изменить", "Change")) span.unseen { ": " (words) } }
+            (text)
+            @if !reception.is_sealed() {
+                " " a.change href=(reception.path(step)) { (reception.l.t("Изменить", "Change")) span.unseen { ": " (text) } }
             }
         }
     }
@@ -129,7 +130,7 @@ fn person(l: Language, fields: &Fields, prefix: &str) -> Markup {
         @if let Some((_, russian, english, _)) = KINDS.iter().find(|(one, ..)| *one == kind) { p { (l.t(russian, english)) } }
         dl {
             @for line in lines.filter(|line| !hidden(line.name)) {
-                dt { @if line.name == "document" { (applicant::document_kind(l, own.get("document_kind"))) } @else { (line.words(l)) } }
+                dt { @if line.name == "document" { (applicant::document_kind(l, own.get("document_kind"))) } @else { (line.label(l)) } }
                 dd { (own.get(line.name)) }
             }
         }
@@ -140,26 +141,26 @@ fn list(reception: &Reception, scans: &Scans, rows: &[documents::Row]) -> Markup
     let l = reception.l;
     html! {
         ul.brought {
-            @for row in rows.iter().filter(|row| row.taken) { li { (row.words(l)) " " small { (row.details(l)) } " " (scans.glance(reception, &row.field)) } }
+            @for row in rows.iter().filter(|row| row.taken) { li { (row.label(l)) " " small { (row.details(l)) } " " (scans.summary(reception, &row.field)) } }
         }
         @for row in rows.iter().filter(|row| !row.taken && scans.has(&row.field)) {
-            p.note role="status" { (l.t("Отсканирован, но не отмечен и в дело не попадёт: ", "Scanned and not ticked, so left out: ")) (row.words(l)) }
+            p.note role="status" { (l.t("Отсканирован, но не отмечен и в дело не попадёт: ", "Scanned and not ticked, so left out: ")) (row.label(l)) }
         }
         @if rows.iter().any(documents::Row::is_missing) {
             p.note role="status" {
                 (l.t("Не принесли: ", "Missing: "))
-                (rows.iter().filter(|row| row.is_missing()).map(|row| row.words(l)).collect::<Vec<_>>().join(", "))
+                (rows.iter().filter(|row| row.is_missing()).map(|row| row.label(l)).collect::<Vec<_>>().join(", "))
             }
         }
     }
 }
 
 /// Returns the id, number and state of the applicant's open cases for the same service.
-async fn others(
+async fn other_cases(
     reception: &Reception,
     service: &v1::Service,
     fields: &Fields,
-) -> Shown<Vec<(String, String, &'static str)>> {
+) -> PageResult<Vec<(String, String, &'static str)>> {
     let mut found = BTreeMap::new();
     for number in visits::NUMBERS.map(|name| fields.get(name)).into_iter().filter(|number| !number.is_empty())
     {
@@ -187,10 +188,10 @@ fn warnings(l: Language, fields: &Fields, today: Date) -> Vec<&'static str> {
     let over = passport
         && day("birth_date")
             .zip(day("issued_on"))
-            .is_some_and(|(born, issued)| passport_is_over(born, issued, today));
+            .is_some_and(|(born, issued)| passport_expired(born, issued, today));
     let authority =
         ["poa_valid_until", "rep_poa_valid_until"].into_iter().filter_map(day).any(|last| last < today);
-    let silent = ["phone", "rep_phone"].iter().all(|name| fields.get(name).is_empty());
+    let no_phone = ["phone", "rep_phone"].iter().all(|name| fields.get(name).is_empty());
     [
         (
             over,
@@ -201,7 +202,7 @@ fn warnings(l: Language, fields: &Fields, today: Date) -> Vec<&'static str> {
         ),
         (authority, l.t("Срок доверенности вышел.", "The power of attorney is over.")),
         (
-            silent,
+            no_phone,
             l.t(
                 "Нет телефона: сообщить о готовности будет некуда.",
                 "No telephone: nobody can be told when the result is ready.",
@@ -209,12 +210,12 @@ fn warnings(l: Language, fields: &Fields, today: Date) -> Vec<&'static str> {
         ),
     ]
     .into_iter()
-    .filter_map(|(holds, words)| holds.then_some(words))
+    .filter_map(|(holds, text)| holds.then_some(text))
     .collect()
 }
 
-fn passport_is_over(born: Date, issued: Date, today: Date) -> bool {
-    PASSPORT_ENDS
+fn passport_expired(born: Date, issued: Date, today: Date) -> bool {
+    PASSPORT_EXPIRY_AGES
         .into_iter()
         .map(|age| born.saturating_add(age.years()))
         .any(|birthday| issued < birthday && birthday.saturating_add(90.days()) < today)
@@ -229,9 +230,9 @@ mod tests {
     fn a_passport_ends_at_20_and_at_45() {
         let born = date(1990, 2, 1);
         let today = date(2026, 12, 22);
-        assert!(passport_is_over(born, date(2004, 3, 1), today), "given at 14");
-        assert!(!passport_is_over(born, date(2010, 2, 1), today), "given at 20");
-        assert!(!passport_is_over(date(2006, 11, 1), date(2020, 12, 1), today), "90 days are not over");
+        assert!(passport_expired(born, date(2004, 3, 1), today), "given at 14");
+        assert!(!passport_expired(born, date(2010, 2, 1), today), "given at 20");
+        assert!(!passport_expired(date(2006, 11, 1), date(2020, 12, 1), today), "90 days are not over");
     }
 
     #[test]

@@ -2,14 +2,14 @@
 //! starts with the required documents ticked, and others can be added.
 
 use super::{
-    draft::{Fields, Reception, Sent},
+    draft::{Fields, Reception, StepForm},
     parse,
-    people::{self, REPRESENTATIVE, Wrong},
+    people::{self, FieldErrors, REPRESENTATIVE},
     scans::{self, Scans},
     service,
 };
 use crate::{
-    error::Shown,
+    error::PageResult,
     ui::{Language, counted},
 };
 use axum::{
@@ -43,7 +43,7 @@ pub struct Row {
 }
 
 impl Row {
-    pub fn words(&self, l: Language) -> &str {
+    pub fn label(&self, l: Language) -> &str {
         self.kind.as_ref().map_or(&self.name, |kind| service::document(l, kind))
     }
 
@@ -51,7 +51,7 @@ impl Row {
     pub fn details(&self, l: Language) -> String {
         let form = if self.copy { DocumentForm::Copy } else { DocumentForm::Original };
         let count = parse::digits(&self.sheets).and_then(|digits| digits.parse().ok()).unwrap_or(1);
-        let parts = [form_words(l, form).to_owned(), sheets(l, count), self.reference.clone()];
+        let parts = [form_label(l, form).to_owned(), sheets(l, count), self.reference.clone()];
         parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
     }
 
@@ -63,7 +63,7 @@ impl Row {
 /// Returns the checklist as saved in the draft, or the service's default if the draft has none for this
 /// service.
 pub fn rows(service: &v1::Service, fields: &Fields) -> Vec<Row> {
-    let left = fields.get("documents_of") == service.code;
+    let saved = fields.get("documents_of") == service.code;
     let listed = service.documents.iter().map(|kind| {
         let field = format!("doc.{}.", kind.code);
         let own = fields.within(&field);
@@ -71,7 +71,7 @@ pub fn rows(service: &v1::Service, fields: &Fields) -> Vec<Row> {
             matches!(kind.presentation(), DocumentPresentation::Copy | DocumentPresentation::OriginalAndCopy);
         let authority = people::is_represented(fields) && kind.code == "power-of-attorney";
         let name = String::new();
-        if left {
+        if saved {
             let text = |name: &str| own.get(name).to_owned();
             let (taken, copy) = (!own.get("taken").is_empty(), own.get("form") == "copy");
             return Row {
@@ -88,7 +88,7 @@ pub fn rows(service: &v1::Service, fields: &Fields) -> Vec<Row> {
         let reference = known_reference(&kind.code, fields);
         Row { field, kind: Some(kind.clone()), name, taken, copy, sheets: "1".to_owned(), reference }
     });
-    let added = (0..ADDED_MAX).filter(|_| left).map(|n| added(fields, n)).filter(|row| row.taken);
+    let added = (0..ADDED_MAX).filter(|_| saved).map(|n| added(fields, n)).filter(|row| row.taken);
     listed.chain(added).collect()
 }
 
@@ -127,8 +127,8 @@ fn known_reference(code: &str, fields: &Fields) -> String {
 }
 
 /// Converts the ticked rows into requests that add them to the case, or returns the validation errors.
-pub fn taken(l: Language, rows: &[Row]) -> Result<Vec<v1::AddDocumentRequest>, Wrong> {
-    let mut wrong = Wrong::new();
+pub fn taken(l: Language, rows: &[Row]) -> Result<Vec<v1::AddDocumentRequest>, FieldErrors> {
+    let mut errors = FieldErrors::new();
     let mut all = Vec::new();
     for row in rows.iter().filter(|row| row.taken) {
         let sheets = if row.sheets.is_empty() {
@@ -137,15 +137,15 @@ pub fn taken(l: Language, rows: &[Row]) -> Result<Vec<v1::AddDocumentRequest>, W
             parse::digits(&row.sheets).and_then(|digits| digits.parse().ok())
         };
         if !sheets.is_some_and(|sheets| (1..=SHEETS_MAX).contains(&sheets)) {
-            wrong.insert(
+            errors.insert(
                 format!("{}sheets", row.field),
                 l.t("Сколько листов? Числом", "How many sheets? A number").to_owned(),
             );
         }
         for (name, text) in [("reference", &row.reference), ("name", &row.name)] {
             if text.chars().count() > LINE_MAX {
-                let words = l.t("Слишком длинно: не больше 300 знаков", "Too long: 300 characters at most");
-                wrong.insert(format!("{}{name}", row.field), words.to_owned());
+                let label = l.t("Слишком длинно: не больше 300 знаков", "Too long: 300 characters at most");
+                errors.insert(format!("{}{name}", row.field), label.to_owned());
             }
         }
         all.push(v1::AddDocumentRequest {
@@ -157,10 +157,10 @@ pub fn taken(l: Language, rows: &[Row]) -> Result<Vec<v1::AddDocumentRequest>, W
             ..Default::default()
         });
     }
-    if wrong.is_empty() { Ok(all) } else { Err(wrong) }
+    if errors.is_empty() { Ok(all) } else { Err(errors) }
 }
 
-pub fn form_words(l: Language, form: DocumentForm) -> &'static str {
+pub fn form_label(l: Language, form: DocumentForm) -> &'static str {
     if form == DocumentForm::Copy { l.t("копия", "copy") } else { l.t("оригинал", "original") }
 }
 
@@ -172,9 +172,9 @@ pub fn sheets(l: Language, count: u32) -> String {
     }
 }
 
-pub async fn show(reception: Reception) -> Shown {
+pub async fn show(reception: Reception) -> PageResult {
     let code = reception.fields.get("service");
-    if code.is_empty() || reception.is_sent() {
+    if code.is_empty() || reception.is_sealed() {
         let step = if code.is_empty() { "service" } else { "check" };
         return Ok(Redirect::to(&reception.path(step)).into_response());
     }
@@ -219,7 +219,7 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup 
     let l = reception.l;
     let name = |field: &str| format!("{}{field}", row.field);
     let other = l.t("Другой документ", "Another document");
-    let of = if row.kind.is_none() && row.name.is_empty() { other } else { row.words(l) };
+    let of = if row.kind.is_none() && row.name.is_empty() { other } else { row.label(l) };
     let label = |words: &str| format!("{words}: {of}");
     let need = row.kind.as_ref().map(v1::DocumentKind::need);
     html! {
@@ -255,13 +255,13 @@ fn line(reception: &Reception, scans: &Scans, row: &Row, focus: bool) -> Markup 
                     inputmode="numeric" autocomplete="off" aria-label=(label(l.t("Листов", "Sheets")));
             }
             td { input name=(name("reference")) value=(row.reference) autocomplete="off" aria-label=(label(l.t("Номер, дата", "Number, date"))); }
-            td.scan { (scans.glance(reception, &row.field)) (scans::button(reception, &row.field, of)) }
+            td.scan { (scans.summary(reception, &row.field)) (scans::button(reception, &row.field, of)) }
         }
     }
 }
 
-pub async fn next(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
-    reception.expect(&sent.base)?;
+pub async fn next(mut reception: Reception, Form(sent): Form<StepForm>) -> PageResult {
+    reception.check_base(&sent.base)?;
     let service = service::of(&reception.signed, reception.fields.get("service")).await?;
     let checked = taken(reception.l, &rows(&service, &sent.fields));
     let more = sent.fields.has("more");
@@ -273,9 +273,9 @@ pub async fn next(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
     let mut fields = sent.fields;
     fields.set("step", next);
     fields.set("more", if more { "1" } else { "" });
-    reception.keep(&sent.base, &sent.request, fields).await?;
+    reception.save(&sent.base, &sent.request, fields).await?;
     match checked {
-        Err(wrong) if next == "documents" => Err(super::mend(&reception, wrong)),
+        Err(errors) if next == "documents" => Err(super::invalid_fields(&reception, errors)),
         _ => Ok(Redirect::to(&reception.path(next)).into_response()),
     }
 }
@@ -327,7 +327,7 @@ mod tests {
             (1, "other", "=1+1", 2)
         );
         fields.set("own.0.sheets", "много");
-        let wrong = taken(Language::Russian, &rows(&service(), &fields)).expect_err("no number");
-        assert!(wrong.contains_key("own.0.sheets"));
+        let errors = taken(Language::Russian, &rows(&service(), &fields)).expect_err("no number");
+        assert!(errors.contains_key("own.0.sheets"));
     }
 }

@@ -9,12 +9,12 @@
 //! - After the acceptance only the case id remains, so a repeated attempt finds its receipt.
 
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::desk,
     server::App,
     ui::{Language, parts::request},
-    visit::{Instead, Signed},
+    visit::{AuthRejection, SignedIn},
 };
 use axum::extract::{FromRef, FromRequestParts, Query};
 use http::request::Parts;
@@ -50,8 +50,8 @@ impl Fields {
         self.0.iter().map(|(name, text)| (name.as_str(), text.as_str()))
     }
 
-    pub fn retain(&mut self, keep: impl Fn(&str, &str) -> bool) {
-        self.0.retain(|name, text| keep(name, text));
+    pub fn retain(&mut self, save: impl Fn(&str, &str) -> bool) {
+        self.0.retain(|name, text| save(name, text));
     }
 
     /// Returns the fields whose names start with `prefix`, with the prefix removed.
@@ -65,7 +65,7 @@ impl Fields {
         Self(self.0.into_iter().map(|(name, text)| (format!("{prefix}{name}"), text)).collect())
     }
 
-    pub fn take(&mut self, others: Self) {
+    pub fn merge(&mut self, others: Self) {
         self.0.extend(others.0);
         self.0.retain(|_, text| !text.is_empty());
     }
@@ -80,11 +80,11 @@ impl Fields {
 }
 
 /// The draft's bookkeeping fields, which a form cannot overwrite.
-const OWN: [&str; 5] = ["base", "turn", "sent", "by", "case"];
+const RESERVED: [&str; 5] = ["base", "turn", "sent", "by", "case"];
 
 /// The data that every reception form submits.
 #[derive(Debug, Deserialize)]
-pub struct Sent {
+pub struct StepForm {
     #[serde(default)]
     pub request: String,
     /// The identifier of the reception for which the form was rendered.
@@ -104,7 +104,7 @@ pub struct Sent {
 /// An extractor for the reception that a request refers to: the one named by `?of=`, or else that of the
 /// visitor at this window.
 pub struct Reception {
-    pub signed: Signed,
+    pub signed: SignedIn,
     pub l: Language,
     pub office: v1::Office,
     /// The draft's name: the ticket, such as `2026-12-22:А015`, or `own:lipova` for a reception without a
@@ -120,7 +120,7 @@ pub struct Reception {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Of {
+struct DraftQuery {
     of: String,
 }
 
@@ -129,17 +129,18 @@ where
     Arc<App>: FromRef<S>,
     S: Send + Sync,
 {
-    type Rejection = Instead;
+    type Rejection = AuthRejection;
 
-    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Instead> {
-        let signed = Signed::from_request_parts(parts, state).await?;
-        let of = Query::<Of>::try_from_uri(&parts.uri).map(|Query(ask)| ask.of).unwrap_or_default();
-        Self::open(signed, of).await.map_err(Instead::Trouble)
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, AuthRejection> {
+        let signed = SignedIn::from_request_parts(parts, state).await?;
+        let of =
+            Query::<DraftQuery>::try_from_uri(&parts.uri).map(|Query(query)| query.of).unwrap_or_default();
+        Self::open(signed, of).await.map_err(AuthRejection::Error)
     }
 }
 
 /// Returns the ticket of the visitor who is at this workstation's window.
-pub async fn visitor(signed: &Signed) -> Shown<Option<v1::Ticket>> {
+pub async fn visitor(signed: &SignedIn) -> PageResult<Option<v1::Ticket>> {
     if signed.window().is_empty() {
         return Ok(None);
     }
@@ -150,8 +151,8 @@ pub async fn visitor(signed: &Signed) -> Shown<Option<v1::Ticket>> {
 }
 
 impl Reception {
-    pub async fn open(signed: Signed, of: String) -> Shown<Self> {
-        signed.needs(&["officer", "head"])?;
+    pub async fn open(signed: SignedIn, of: String) -> PageResult<Self> {
+        signed.require_role(&["officer", "head"])?;
         let name = match of.is_empty() {
             false => of,
             true => visitor(&signed)
@@ -173,7 +174,7 @@ impl Reception {
         Ok(opened)
     }
 
-    async fn load(&mut self) -> Shown<()> {
+    async fn load(&mut self) -> PageResult<()> {
         let request = v1::GetDraftRequest {
             office: self.office.code.clone(),
             name: self.name.clone(),
@@ -227,26 +228,26 @@ impl Reception {
     }
 
     /// Returns true if an acceptance has begun and its outcome is not yet recorded in the draft.
-    pub fn is_sent(&self) -> bool {
+    pub fn is_sealed(&self) -> bool {
         self.fields.has("sent")
     }
 
     /// Returns the id of the case that the reception `base` has already produced.
-    pub fn became(&self, base: &str) -> Option<&str> {
+    pub fn finished_case(&self, base: &str) -> Option<&str> {
         self.done.as_ref().filter(|(done, _)| done == base).map(|(_, case)| case.as_str())
     }
 
     /// Fails if a form was rendered for a different reception, which has ended.
-    pub fn expect(&self, base: &str) -> Shown<()> {
+    pub fn check_base(&self, base: &str) -> PageResult<()> {
         // An office's replica does not contain removed drafts. Revision 0 means that none is known, so none
         // can have ended.
         if self.base() == base || self.revision == 0 {
             return Ok(());
         }
-        let words = "Этот приём уже закончен. Обновите страницу, чтобы начать новый.";
-        Err(Trouble::new(
+        let russian = "Этот приём уже закончен. Обновите страницу, чтобы начать новый.";
+        Err(PageError::new(
             self.l,
-            self.l.t(words, "This reception is over. Reload the page to begin a new one."),
+            self.l.t(russian, "This reception is over. Reload the page to begin a new one."),
         ))
     }
 
@@ -255,11 +256,11 @@ impl Reception {
     ///
     /// `step` is the submission's request id. It is recorded so that an earlier autosave, delayed by an
     /// unresponsive node, is ignored.
-    pub async fn keep(&mut self, base: &str, step: &str, fields: Fields) -> Shown<()> {
+    pub async fn save(&mut self, base: &str, step: &str, fields: Fields) -> PageResult<()> {
         loop {
             self.fields.set("turn", step);
-            match self.keep_once(base, fields.clone()).await {
-                Err(trouble) if trouble.is("DRAFT_CHANGED") => self.load().await?,
+            match self.save_once(base, fields.clone()).await {
+                Err(error) if error.is("DRAFT_CHANGED") => self.load().await?,
                 done => return done,
             }
         }
@@ -267,18 +268,21 @@ impl Reception {
 
     /// Saves a form's fields in a single attempt. Fails with `DRAFT_CHANGED` if the draft was changed
     /// concurrently.
-    pub async fn keep_once(&mut self, base: &str, mut fields: Fields) -> Shown<()> {
-        self.expect(base)?;
-        if self.is_sent() {
-            let words = "Документы уже принимаются: закончите на странице проверки.";
-            return Err(Trouble::new(self.l, self.l.t(words, "The documents are being taken in already.")));
+    pub async fn save_once(&mut self, base: &str, mut fields: Fields) -> PageResult<()> {
+        self.check_base(base)?;
+        if self.is_sealed() {
+            let russian = "Документы уже принимаются: закончите на странице проверки.";
+            return Err(PageError::new(
+                self.l,
+                self.l.t(russian, "The documents are being taken in already."),
+            ));
         }
-        fields.retain(|name, _| !OWN.contains(&name));
+        fields.retain(|name, _| !RESERVED.contains(&name));
         // Strip the control characters that scanners and word processors leave behind. All fields are
         // single-line.
         fields.0.values_mut().for_each(|text| text.retain(|letter| !letter.is_control()));
         let before = self.stored.clone();
-        self.fields.take(fields);
+        self.fields.merge(fields);
         if self.fields == before {
             return Ok(());
         }
@@ -288,37 +292,37 @@ impl Reception {
 
     /// Seals the draft against further changes. It records the request id that opens the case in `sent`, and
     /// the officer in `by`.
-    pub async fn seal(&mut self, request: &str) -> Shown<()> {
+    pub async fn seal(&mut self, request: &str) -> PageResult<()> {
         self.fields.set("sent", request);
         self.fields.set("by", self.signed.me.id.clone());
         match self.put().await {
-            Err(trouble) if trouble.is("DRAFT_CHANGED") => {
+            Err(error) if error.is("DRAFT_CHANGED") => {
                 self.load().await?;
-                if self.is_sent() { Ok(()) } else { Err(self.changed()) }
+                if self.is_sealed() { Ok(()) } else { Err(self.changed()) }
             }
             done => done,
         }
     }
 
-    pub fn changed(&self) -> Trouble {
-        let words = "Данные изменили в другом окне. Обновите страницу и проверьте их ещё раз.";
-        Trouble::new(
+    pub fn changed(&self) -> PageError {
+        let russian = "Данные изменили в другом окне. Обновите страницу и проверьте их ещё раз.";
+        PageError::new(
             self.l,
-            self.l.t(words, "Somebody has changed this. Reload the page and check it again."),
+            self.l.t(russian, "Somebody has changed this. Reload the page and check it again."),
         )
     }
 
     /// Unseals the draft after the cluster has refused the case, so that it can be corrected and submitted as
     /// a new request.
-    pub async fn unseal(&mut self, changes: Fields) -> Shown<()> {
-        self.fields.take(changes);
+    pub async fn unseal(&mut self, changes: Fields) -> PageResult<()> {
+        self.fields.merge(changes);
         self.fields.set("sent", "");
-        self.fields.take(Fields::default());
+        self.fields.merge(Fields::default());
         self.settle().await
     }
 
     /// Deletes the draft.
-    pub async fn remove(&self, request: &str) -> Shown<()> {
+    pub async fn remove(&self, request: &str) -> PageResult<()> {
         let request = v1::RemoveDraftRequest {
             meta: forms::meta(request, 0),
             office: self.office.code.clone(),
@@ -328,7 +332,7 @@ impl Reception {
     }
 
     /// Replaces the draft's contents with the id of the case that it produced.
-    pub async fn finish(&mut self, case: &str) -> Shown<()> {
+    pub async fn finish(&mut self, case: &str) -> PageResult<()> {
         let base = self.base();
         self.fields = Fields::default();
         self.fields.set("base", base);
@@ -338,16 +342,16 @@ impl Reception {
 
     /// Stores a state that every attempt of the same acceptance would also store, so losing to a concurrent
     /// attempt is not an error.
-    async fn settle(&mut self) -> Shown<()> {
+    async fn settle(&mut self) -> PageResult<()> {
         match self.put().await {
-            Err(trouble) if trouble.is("DRAFT_CHANGED") => Ok(()),
+            Err(error) if error.is("DRAFT_CHANGED") => Ok(()),
             done => done,
         }
     }
 
     /// Stores the fields if the draft is still at the revision that was read. This condition alone makes a
     /// repeated call harmless.
-    async fn put(&mut self) -> Shown<()> {
+    async fn put(&mut self) -> PageResult<()> {
         let request = v1::PutDraftRequest {
             meta: None,
             office: self.office.code.clone(),
@@ -368,7 +372,7 @@ mod tests {
     #[test]
     fn fields_come_back_as_they_were_typed() {
         let mut fields = Fields::default();
-        fields.take(Fields(BTreeMap::from([
+        fields.merge(Fields(BTreeMap::from([
             ("last_name".to_owned(), " <img src=x onerror=alert(1)>&a=b".to_owned()),
             ("rep_snils".to_owned(), "=1+1".to_owned()),
             ("inn".to_owned(), String::new()),
@@ -381,7 +385,7 @@ mod tests {
 
     #[test]
     fn an_unticked_box_is_empty_and_the_last_of_its_name_counts() {
-        let sent = |text: &str| serde_urlencoded::from_str::<Sent>(text).expect("a form").fields;
+        let sent = |text: &str| serde_urlencoded::from_str::<StepForm>(text).expect("a form").fields;
         assert_eq!(sent("base=7&doc.on=&doc.on=1").get("doc.on"), "1");
         assert_eq!(sent("base=7&doc.on=").get("doc.on"), "");
     }

@@ -27,7 +27,7 @@ pub mod service;
 mod visits;
 
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     server::App,
     ui::{page, time},
 };
@@ -36,7 +36,7 @@ use axum::{
     response::{IntoResponse, Redirect},
     routing::{get, post},
 };
-use draft::{Reception, Sent};
+use draft::{Reception, StepForm};
 use http::StatusCode;
 use maud::{Markup, html};
 use std::sync::Arc;
@@ -51,8 +51,8 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/reception/documents", get(documents::show).post(documents::next))
         .route("/reception/check", get(check::show).post(accept::accept))
         .route("/reception/scans", get(scans::show))
-        .route("/files/reception", super::files::receives(scans::change))
-        .route("/reception/draft", post(keep))
+        .route("/files/reception", super::files::upload_route(scans::change))
+        .route("/reception/draft", post(autosave))
         .route("/reception/discard", post(discard))
         .route("/reception/again", post(receipt::again))
         .route("/cases/{id}/receipt", get(receipt::show))
@@ -75,11 +75,11 @@ async fn begin(reception: Reception) -> Redirect {
 
 /// Autosaves a form while it is being typed. The save is ignored if the reception is over, or if the draft
 /// has changed since, because submitting the step sends all of its fields again.
-async fn keep(mut reception: Reception, Form(sent): Form<Sent>) -> Shown<StatusCode> {
-    let current = reception.fields.get("turn") == sent.turn;
-    if current && reception.expect(&sent.base).is_ok() && !reception.is_sent() {
-        match reception.keep_once(&sent.base, sent.fields).await {
-            Err(trouble) if !trouble.is("DRAFT_CHANGED") => return Err(trouble),
+async fn autosave(mut reception: Reception, Form(form): Form<StepForm>) -> PageResult<StatusCode> {
+    let current = reception.fields.get("turn") == form.turn;
+    if current && reception.check_base(&form.base).is_ok() && !reception.is_sealed() {
+        match reception.save_once(&form.base, form.fields).await {
+            Err(error) if !error.is("DRAFT_CHANGED") => return Err(error),
             _ => {}
         }
     }
@@ -87,10 +87,10 @@ async fn keep(mut reception: Reception, Form(sent): Form<Sent>) -> Shown<StatusC
 }
 
 /// Discards the draft and its scans, because the visitor has changed their mind.
-async fn discard(reception: Reception, Form(sent): Form<Sent>) -> Shown {
-    reception.expect(&sent.base)?;
+async fn discard(reception: Reception, Form(form): Form<StepForm>) -> PageResult {
+    reception.check_base(&form.base)?;
     reception.signed.call(scans::removal(&reception)).await?;
-    reception.remove(&sent.request).await?;
+    reception.remove(&form.request).await?;
     Ok(Redirect::to(&reception.path("service")).into_response())
 }
 
@@ -145,7 +145,7 @@ fn step(
 }
 
 /// Builds the error for a submitted form with invalid fields.
-fn mend(reception: &Reception, wrong: people::Wrong) -> Trouble {
-    let words = reception.l.t("Проверьте отмеченные поля", "Check the marked fields");
-    Trouble { fields: wrong, ..Trouble::new(reception.l, words) }
+fn invalid_fields(reception: &Reception, errors: people::FieldErrors) -> PageError {
+    let message = reception.l.t("Проверьте отмеченные поля", "Check the marked fields");
+    PageError { fields: errors, ..PageError::new(reception.l, message) }
 }

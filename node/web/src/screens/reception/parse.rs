@@ -5,8 +5,8 @@ use jiff::civil::Date;
 
 /// Normalises pasted text: removes invisible characters, converts full-width characters to ASCII and trims
 /// it.
-pub fn plain(text: &str) -> String {
-    let plain = |letter: char| match letter {
+pub fn normalize(text: &str) -> String {
+    let normalize = |letter: char| match letter {
         '\u{AD}'
         | '\u{61C}'
         | '\u{200B}'..='\u{200F}'
@@ -16,7 +16,7 @@ pub fn plain(text: &str) -> String {
         '\u{FF01}'..='\u{FF5E}' => char::from_u32(u32::from(letter) - 0xFEE0),
         letter => Some(letter),
     };
-    text.chars().filter_map(plain).collect::<String>().trim().to_owned()
+    text.chars().filter_map(normalize).collect::<String>().trim().to_owned()
 }
 
 /// Labels that are often pasted together with a number.
@@ -57,16 +57,17 @@ pub fn snils(text: &str) -> Option<String> {
 /// Validates a person's 12-digit ИНН (taxpayer number).
 pub fn inn_of_person(text: &str) -> Option<String> {
     const WEIGHTS: [u32; 11] = [3, 7, 2, 4, 10, 3, 5, 9, 4, 6, 8];
-    of_length(text, 12).filter(|all| ends_with(all, 10, &WEIGHTS[1..]) && ends_with(all, 11, &WEIGHTS))
+    of_length(text, 12)
+        .filter(|all| has_check_digit(all, 10, &WEIGHTS[1..]) && has_check_digit(all, 11, &WEIGHTS))
 }
 
 /// Validates a legal entity's 10-digit ИНН (taxpayer number).
 pub fn inn_of_entity(text: &str) -> Option<String> {
-    of_length(text, 10).filter(|all| ends_with(all, 9, &[2, 4, 10, 3, 5, 9, 4, 6, 8]))
+    of_length(text, 10).filter(|all| has_check_digit(all, 9, &[2, 4, 10, 3, 5, 9, 4, 6, 8]))
 }
 
 /// Returns true if the digit at index `place` is the weighted check digit of those before it.
-fn ends_with(digits: &str, place: usize, weights: &[u32]) -> bool {
+fn has_check_digit(digits: &str, place: usize, weights: &[u32]) -> bool {
     u32::from(digits.as_bytes()[place] - b'0') == weighted(digits, weights.iter().copied()) % 11 % 10
 }
 
@@ -262,7 +263,7 @@ mod tests {
         assert!(phone("+7 (900) 000-00-00").is_some() && phone("12-34").is_none());
         assert!(phone("8 (3842) 00-00-00 доб. 12").is_some());
         assert_eq!(email("Анна <anna@example.ru>.").as_deref(), Some("anna@example.ru"));
-        assert_eq!(snils(&plain("\u{202d}１１２-233-445 95\u{202c}")).as_deref(), Some("112-233-445 95"));
+        assert_eq!(snils(&normalize("\u{202d}１１２-233-445 95\u{202c}")).as_deref(), Some("112-233-445 95"));
         assert_eq!(snils("СНИЛС: 112-233-445 95").as_deref(), Some("112-233-445 95"));
         assert!(phone("тел. 8 900 000-00-00").is_some() && phone("Анна 8 900 000-00-00").is_none());
         assert_eq!(kpp("КПП 9900ав001").as_deref(), Some("9900AB001"));

@@ -15,7 +15,7 @@ pub const REPRESENTATIVE: &str = "rep_";
 const PASSPORT_YEARS: i32 = 14;
 
 /// Validation messages by form field name.
-pub type Wrong = BTreeMap<String, String>;
+pub type FieldErrors = BTreeMap<String, String>;
 
 /// The kinds of applicant: the name in forms, the Russian and English labels, and the catalogue's kind.
 pub const KINDS: [(&str, &str, &str, ReceiverKind); 5] = [
@@ -68,8 +68,8 @@ pub fn person(fields: &Fields) -> String {
 }
 
 /// Builds the applicant from a form's fields, or returns the validation errors.
-pub fn read(l: Language, fields: &Fields, today: Date) -> Result<v1::Applicant, Wrong> {
-    let mut form = Form { l, fields, today, prefix: "", wrong: Wrong::new() };
+pub fn read(l: Language, fields: &Fields, today: Date) -> Result<v1::Applicant, FieldErrors> {
+    let mut form = FormReader { l, fields, today, prefix: "", errors: FieldErrors::new() };
     let principal = v1::Applicant { kind: Some(form.applicant(kind(fields))) };
     let applicant = if is_represented(fields) {
         form.prefix = REPRESENTATIVE;
@@ -85,30 +85,30 @@ pub fn read(l: Language, fields: &Fields, today: Date) -> Result<v1::Applicant, 
     } else {
         principal
     };
-    if form.wrong.is_empty() { Ok(applicant) } else { Err(form.wrong) }
+    if form.errors.is_empty() { Ok(applicant) } else { Err(form.errors) }
 }
 
-struct Form<'a> {
+struct FormReader<'a> {
     l: Language,
     fields: &'a Fields,
     today: Date,
     prefix: &'static str,
-    wrong: Wrong,
+    errors: FieldErrors,
 }
 
-impl Form<'_> {
+impl FormReader<'_> {
     fn text(&self, name: &str) -> String {
-        parse::plain(self.fields.get(&format!("{}{name}", self.prefix)))
+        parse::normalize(self.fields.get(&format!("{}{name}", self.prefix)))
     }
 
-    fn is_wrong(&mut self, name: &str) {
-        self.wrong.insert(format!("{}{name}", self.prefix), expected(self.l, name).to_owned());
+    fn mark_invalid(&mut self, name: &str) {
+        self.errors.insert(format!("{}{name}", self.prefix), expected(self.l, name).to_owned());
     }
 
     fn needed(&mut self, name: &str) -> String {
         let text = self.text(name);
         if text.is_empty() {
-            self.is_wrong(name);
+            self.mark_invalid(name);
         }
         text
     }
@@ -120,7 +120,7 @@ impl Form<'_> {
             return text;
         }
         check(&text).unwrap_or_else(|| {
-            self.is_wrong(name);
+            self.mark_invalid(name);
             text
         })
     }
@@ -134,7 +134,7 @@ impl Form<'_> {
         match parse::date(&text, latest).filter(|date| *date <= latest) {
             Some(date) => date.to_string(),
             None => {
-                self.is_wrong(name);
+                self.mark_invalid(name);
                 text
             }
         }
@@ -190,7 +190,7 @@ impl Form<'_> {
                 let youngest =
                     if holder { self.today.saturating_sub(PASSPORT_YEARS.years()) } else { self.today };
                 if identity.is_none() && self.text("snils").is_empty() && self.text("inn").is_empty() {
-                    self.is_wrong("document");
+                    self.mark_invalid("document");
                 }
                 Kind::Person(v1::Person {
                     identity,
@@ -228,7 +228,7 @@ impl Form<'_> {
             kind => kind,
         };
         let (series, number) = parse::document(&kind, &text).unwrap_or_else(|| {
-            self.is_wrong("document");
+            self.mark_invalid("document");
             (String::new(), text)
         });
         let issued_on = self.date("issued_on", self.today);
@@ -320,7 +320,7 @@ pub fn write(applicant: &v1::Applicant) -> Fields {
             put_contact(&mut own, one.contact.as_ref());
             own.set("snils", &one.snils);
             fields = own.under(REPRESENTATIVE);
-            fields.take(one.principal.as_deref().map(write).unwrap_or_default());
+            fields.merge(one.principal.as_deref().map(write).unwrap_or_default());
         }
         Some(Kind::Person(one)) => {
             fields.set("kind", "person");
@@ -371,7 +371,7 @@ pub fn write(applicant: &v1::Applicant) -> Fields {
         }
         None => {}
     }
-    fields.take(Fields::default());
+    fields.merge(Fields::default());
     fields
 }
 
@@ -470,9 +470,9 @@ mod tests {
             ("birth_date", "1.2.2030"),
             ("rep_last_name", "Заменов"),
         ]);
-        let wrong = read(Language::Russian, &slips, TODAY).expect_err("four slips");
+        let errors = read(Language::Russian, &slips, TODAY).expect_err("four slips");
         assert_eq!(
-            wrong.keys().collect::<Vec<_>>(),
+            errors.keys().collect::<Vec<_>>(),
             ["birth_date", "document", "last_name", "rep_poa_number", "snils"]
         );
         let nobody = read(Language::Russian, &fields(&[("last_name", "Образцова")]), TODAY)

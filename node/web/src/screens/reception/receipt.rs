@@ -3,10 +3,10 @@
 
 use super::{draft::Reception, people, visits};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     screens::{handover, prints},
     ui::{labels, page, parts::request},
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form,
@@ -19,31 +19,35 @@ use serde::Deserialize;
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub struct Ask {
+pub struct PrintQuery {
     /// If true, the page opens the browser's print dialog.
     print: bool,
 }
 
 /// `GET /cases/{id}/receipt`: shows a case's receipt.
-pub async fn show(signed: Signed, Path(id): Path<String>, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(&["officer", "head"])?;
+pub async fn show(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Query(query): Query<PrintQuery>,
+) -> PageResult<Markup> {
+    signed.require_role(&["officer", "head"])?;
     let l = signed.l;
     let case = visits::case(&signed, &id).await?;
     if case.state() == CaseState::Draft {
-        return Err(Trouble::new(
+        return Err(PageError::new(
             l,
             l.t("Документы по этому делу ещё не приняты", "The documents of this case are not taken in yet"),
         ));
     }
     if let Some(refused) = handover::case::refused(l, &case) {
-        return turned_away(&signed, &id, refused, ask.print).await;
+        return refusal_notice(&signed, &id, refused, query.print).await;
     }
     let own = format!("/cases/{id}/receipt");
     let title = l.t("Расписка", "Receipt");
     if case.number.is_empty() {
         // The queue assigns the number shortly after the case is created, so reload until it has one.
-        let words = l.t("Номер дела присваивается…", "The case is getting its number…");
-        let content = html! { p data-back=(own) data-after="1" role="status" { (words) } };
+        let message = l.t("Номер дела присваивается…", "The case is getting its number…");
+        let content = html! { p data-back=(own) data-after="1" role="status" { (message) } };
         return Ok(page::full(&signed, title, content));
     }
     let content = html! {
@@ -61,13 +65,13 @@ pub async fn show(signed: Signed, Path(id): Path<String>, Query(ask): Query<Ask>
                 a href=(format!("/cases/{id}")) { (l.t("Открыть дело", "Open the case")) }
             }
         }
-        (prints::kept_once(&signed, &id, "receipt", ask.print).await?)
+        (prints::stored_sheet(&signed, &id, "receipt", query.print).await?)
     };
     Ok(page::full(&signed, title, content))
 }
 
 /// Renders the refusal notice that replaces the receipt of a refused application.
-async fn turned_away(signed: &Signed, id: &str, title: &str, print: bool) -> Shown<Markup> {
+async fn refusal_notice(signed: &SignedIn, id: &str, title: &str, print: bool) -> PageResult<Markup> {
     let l = signed.l;
     let content = html! {
         h1.unseen { (title) }
@@ -78,23 +82,23 @@ async fn turned_away(signed: &Signed, id: &str, title: &str, print: bool) -> Sho
                 a href=(format!("/cases/{id}")) { (l.t("Открыть дело", "Open the case")) }
             }
         }
-        (prints::kept_once(signed, id, "refusal", print).await?)
+        (prints::stored_sheet(signed, id, "refusal", print).await?)
     };
     Ok(page::full(signed, title, content))
 }
 
 #[derive(Debug, Deserialize)]
-pub struct Again {
+pub struct AgainForm {
     case: String,
 }
 
 /// Starts a new reception for another service, prefilled with the applicant of an existing case.
-pub async fn again(mut reception: Reception, Form(form): Form<Again>) -> Shown {
+pub async fn again(mut reception: Reception, Form(form): Form<AgainForm>) -> PageResult {
     // If a reception has been started in the meantime, leave it unchanged.
     if reception.fields.is_empty() {
         let case = visits::case(&reception.signed, &form.case).await?;
         let fields = case.applicants.first().map(people::write).unwrap_or_default();
-        reception.keep(&reception.base(), "", fields).await?;
+        reception.save(&reception.base(), "", fields).await?;
     }
     Ok(Redirect::to("/reception").into_response())
 }

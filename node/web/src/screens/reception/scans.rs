@@ -4,15 +4,15 @@
 
 use super::{documents, draft::Reception, service};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     screens::{
-        address,
-        files::{self, Brought, SCANS},
+        files::{self, SCANS, UploadForm},
         scans::{
             case,
             edit::Edit,
             view::{self, Editor},
         },
+        url_with,
     },
     ui::page,
 };
@@ -46,7 +46,7 @@ fn name(reception: &Reception) -> String {
     format!("scans:{}", hex::encode(&digest[..16]))
 }
 
-async fn read(reception: &Reception) -> Shown<(Scans, u64)> {
+async fn read(reception: &Reception) -> PageResult<(Scans, u64)> {
     let request = v1::GetDraftRequest {
         office: reception.office.code.clone(),
         name: name(reception),
@@ -57,11 +57,11 @@ async fn read(reception: &Reception) -> Shown<(Scans, u64)> {
 }
 
 fn path(reception: &Reception, page: &str, row: &str, at: &str) -> String {
-    address(page, &[("of", &reception.name), ("base", &reception.base()), ("row", row), ("at", at)])
+    url_with(page, &[("of", &reception.name), ("base", &reception.base()), ("row", row), ("at", at)])
 }
 
 impl Scans {
-    pub async fn of(reception: &Reception) -> Shown<Self> {
+    pub async fn of(reception: &Reception) -> PageResult<Self> {
         Ok(read(reception).await?.0)
     }
 
@@ -70,22 +70,22 @@ impl Scans {
     }
 
     /// Renders a link to a row's scanned pages, if it has any.
-    pub fn glance(&self, reception: &Reception, row: &str) -> Markup {
+    pub fn summary(&self, reception: &Reception, row: &str) -> Markup {
         html! {
             span id=(format!("scan-{row}")) data-uploaded {
-                @if let Some(scan) = self.of.get(row) { (view::glance(reception.l, scan, &path(reception, "/reception/scans", row, ""))) }
+                @if let Some(scan) = self.of.get(row) { (view::thumbnails(reception.l, scan, &path(reception, "/reception/scans", row, ""))) }
             }
         }
     }
 
     /// Attaches the scans to a case whose documents correspond to `rows`, in order. Returns the number of the
     /// first document whose scan was refused.
-    pub async fn attach(&self, reception: &Reception, id: &str, rows: &[String]) -> Shown<Option<u32>> {
+    pub async fn attach(&self, reception: &Reception, id: &str, rows: &[String]) -> PageResult<Option<u32>> {
         let mut refused = None;
         for (document, row) in (1..).zip(rows) {
             let Some(scan) = self.of.get(row) else { continue };
             match case::store(&reception.signed, id, &Scan { document, ..Default::default() }, scan).await {
-                Err(trouble) if trouble.status == StatusCode::UNPROCESSABLE_ENTITY => {
+                Err(error) if error.status == StatusCode::UNPROCESSABLE_ENTITY => {
                     refused = refused.or(Some(document));
                 }
                 stored => stored?,
@@ -97,9 +97,9 @@ impl Scans {
 
 /// Renders the scan button of a checklist row. It submits [`form`], which is placed outside the checklist's
 /// own form.
-pub fn button(reception: &Reception, row: &str, words: &str) -> Markup {
+pub fn button(reception: &Reception, row: &str, label: &str) -> Markup {
     let form = format!("form-{row}");
-    files::button("add", &format!("add-{row}"), reception.l.t("Скан", "Scan"), words, SCANS, Some(&form))
+    files::button("add", &format!("add-{row}"), reception.l.t("Скан", "Scan"), label, SCANS, Some(&form))
 }
 
 pub fn form(reception: &Reception, row: &str) -> Markup {
@@ -122,37 +122,37 @@ pub fn removal(reception: &Reception) -> v1::RemoveDraftRequest {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub struct Asked {
+pub struct ScanQuery {
     base: String,
     row: String,
     at: String,
 }
 
-pub async fn show(reception: Reception, Query(asked): Query<Asked>) -> Shown {
+pub async fn show(reception: Reception, Query(query): Query<ScanQuery>) -> PageResult {
     let (l, code) = (reception.l, reception.fields.get("service"));
-    if code.is_empty() || reception.is_sent() || reception.expect(&asked.base).is_err() {
+    if code.is_empty() || reception.is_sealed() || reception.check_base(&query.base).is_err() {
         return Ok(Redirect::to(&reception.path("documents")).into_response());
     }
     let (service, mut scans) = tokio::try_join!(service::of(&reception.signed, code), Scans::of(&reception))?;
     let rows = documents::rows(&service, &reception.fields);
-    let words = rows.iter().find(|row| row.field == asked.row).map(|row| row.words(l));
+    let label = rows.iter().find(|row| row.field == query.row).map(|row| row.label(l));
     let title =
-        format!("{}: {}", l.t("Скан", "Scan"), words.unwrap_or(l.t("Другой документ", "Another document")));
-    let scan = scans.of.remove(&asked.row).unwrap_or_default();
-    let action = path(&reception, "/files/reception", &asked.row, "");
+        format!("{}: {}", l.t("Скан", "Scan"), label.unwrap_or(l.t("Другой документ", "Another document")));
+    let scan = scans.of.remove(&query.row).unwrap_or_default();
+    let action = path(&reception, "/files/reception", &query.row, "");
     let content = html! {
         h1 { (title) }
-        div data-of=(name(&reception)) { (Editor { l, scan: &scan, action: &action, open: true, signs: true, at: &asked.at }.show()) }
+        div data-of=(name(&reception)) { (Editor { l, scan: &scan, action: &action, open: true, signs: true, at: &query.at }.show()) }
         p { a.button href=(reception.path("documents")) { (l.t("Готово: к документам", "Done: to the documents")) } }
     };
     Ok(page::full(&reception.signed, &title, content).into_response())
 }
 
-pub async fn change(reception: Reception, Query(asked): Query<Asked>, form: Brought) -> Shown {
+pub async fn change(reception: Reception, Query(query): Query<ScanQuery>, form: UploadForm) -> PageResult {
     let l = reception.l;
-    if reception.is_sent() || reception.expect(&asked.base).is_err() {
+    if reception.is_sealed() || reception.check_base(&query.base).is_err() {
         let russian = "Этот приём уже закончен. Добавьте скан на странице дела.";
-        return Err(Trouble::new(
+        return Err(PageError::new(
             l,
             l.t(russian, "This reception is over. Add the scan on the case's page."),
         ));
@@ -160,24 +160,24 @@ pub async fn change(reception: Reception, Query(asked): Query<Asked>, form: Brou
     let (edit, mut tries) = (Edit::of(&form)?, 0);
     loop {
         let (mut scans, revision) = read(&reception).await?;
-        edit.apply(l, scans.of.entry(asked.row.clone()).or_default())?;
+        edit.apply(l, scans.of.entry(query.row.clone()).or_default())?;
         scans.of.retain(|_, scan| !scan.files.is_empty());
         let (office, text) = (reception.office.code.clone(), scans.encode_to_vec().into());
         let put = v1::PutDraftRequest { meta: None, office, name: name(&reception), text, revision };
         tries += 1;
         match reception.signed.call(put).await {
             Ok(_) => break,
-            Err(trouble) if trouble.is("DRAFT_CHANGED") && tries < TRIES_MAX => {}
-            Err(trouble) if trouble.is("BODY_TOO_LARGE") => {
+            Err(error) if error.is("DRAFT_CHANGED") && tries < TRIES_MAX => {}
+            Err(error) if error.is("BODY_TOO_LARGE") => {
                 let russian =
                     "Столько страниц до приёма не помещается. Добавьте этот документ на странице дела.";
-                return Err(Trouble::new(
+                return Err(PageError::new(
                     l,
                     l.t(russian, "Too many pages for a reception. Add this scan on the case's page."),
                 ));
             }
-            Err(trouble) => return Err(trouble),
+            Err(error) => return Err(error),
         }
     }
-    Ok(Redirect::to(&path(&reception, "/reception/scans", &asked.row, &edit.button(&form))).into_response())
+    Ok(Redirect::to(&path(&reception, "/reception/scans", &query.row, &edit.button(&form))).into_response())
 }

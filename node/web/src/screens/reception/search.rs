@@ -29,7 +29,7 @@ fn score(service: &v1::Service, wanted: &[String]) -> Option<u32> {
     let rest = words(&format!("{authority} {}", service.code));
     let best = |word: &String| {
         let of = |words: &[String], weight: u32| {
-            words.iter().map(|known| alike(known, word) * weight).max().unwrap_or(0)
+            words.iter().map(|known| word_score(known, word) * weight).max().unwrap_or(0)
         };
         of(&name, 3).max(of(&rest, 1))
     };
@@ -39,7 +39,7 @@ fn score(service: &v1::Service, wanted: &[String]) -> Option<u32> {
 
 /// Scores how well a typed word matches a known one, with 0 for no match. Russian endings vary with
 /// grammatical case, so a differing ending costs little.
-fn alike(known: &str, word: &str) -> u32 {
+fn word_score(known: &str, word: &str) -> u32 {
     let letters = word.chars().count();
     let stem: String = word.chars().take(if letters > 4 { letters - 2 } else { letters }).collect();
     match () {

@@ -3,21 +3,21 @@
 //! here (R-C9).
 
 use super::{
-    draft::{Fields, Reception, Sent},
+    draft::{Fields, Reception, StepForm},
     people,
     search::search,
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
-    screens::address,
     screens::registers::guides,
+    screens::url_with,
     ui::{
         Language, counted,
-        parts::{note, nothing},
+        parts::{empty_message, note},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form,
@@ -30,7 +30,7 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 
 /// The number of services listed before anything is typed.
-const OFTEN_MAX: usize = 8;
+const FREQUENT_MAX: usize = 8;
 
 fn text(l: Language, text: Option<&v1::Text>) -> &str {
     let Some(text) = text else { return "" };
@@ -62,7 +62,7 @@ pub fn term(l: Language, service: &v1::Service) -> String {
 }
 
 /// Fetches all services that accept applications.
-pub async fn services(signed: &Signed) -> Shown<Vec<v1::Service>> {
+pub async fn services(signed: &SignedIn) -> PageResult<Vec<v1::Service>> {
     let mut all = Vec::new();
     let mut page_token = String::new();
     loop {
@@ -77,13 +77,13 @@ pub async fn services(signed: &Signed) -> Shown<Vec<v1::Service>> {
 }
 
 /// Fetches a service by its code.
-pub async fn of(signed: &Signed, code: &str) -> Shown<v1::Service> {
+pub async fn of(signed: &SignedIn, code: &str) -> PageResult<v1::Service> {
     let request = v1::GetServiceRequest { code: code.to_owned(), ..Default::default() };
     Ok(signed.call(request).await?.service.unwrap_or_default())
 }
 
 /// Returns the office's most frequent services, estimated from the cases that are due next.
-async fn often(signed: &Signed) -> Shown<Vec<String>> {
+async fn frequent(signed: &SignedIn) -> PageResult<Vec<String>> {
     let office = signed.office()?;
     let from = time::today(office.utc_offset_minutes).to_string();
     let by = By::Deadline(v1::case_filter::DeadlineFilter {
@@ -107,7 +107,7 @@ async fn often(signed: &Signed) -> Shown<Vec<String>> {
 
 /// Returns the service already chosen in the draft, or else the one that the visitor named when taking the
 /// ticket.
-async fn wanted(reception: &Reception) -> Shown<String> {
+async fn wanted(reception: &Reception) -> PageResult<String> {
     let chosen = reception.fields.get("service");
     // A non-empty draft may be for a second service on the same ticket, so do not suggest the ticket's
     // service.
@@ -122,7 +122,7 @@ async fn wanted(reception: &Reception) -> Shown<String> {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub struct Ask {
+pub struct ServiceQuery {
     q: String,
     /// The number of the consultation that was just recorded.
     recorded: String,
@@ -130,39 +130,40 @@ pub struct Ask {
     about: String,
 }
 
-pub async fn show(reception: Reception, Query(ask): Query<Ask>) -> Shown<Markup> {
+pub async fn show(reception: Reception, Query(query): Query<ServiceQuery>) -> PageResult<Markup> {
     let l = reception.l;
     let all = services(&reception.signed).await?;
     let wanted = wanted(&reception).await?;
     let find = |code: &String| all.iter().find(|service| service.code == *code);
-    let typed = !ask.q.trim().is_empty();
+    let typed = !query.q.trim().is_empty();
     let found: Vec<&v1::Service> = if typed {
-        search(&all, &ask.q)
+        search(&all, &query.q)
     } else {
-        let often = often(&reception.signed).await?;
+        let often = frequent(&reception.signed).await?;
         let first: Vec<_> = find(&wanted)
             .into_iter()
             .chain(often.iter().filter(|code| **code != wanted).filter_map(find))
             .collect();
         let rest = all.iter().filter(|service| !first.iter().any(|one| one.code == service.code));
-        first.iter().copied().chain(rest).take(OFTEN_MAX).collect()
+        first.iter().copied().chain(rest).take(FREQUENT_MAX).collect()
     };
     let chosen = find(&wanted).filter(|_| !typed);
     // Show the guide for the service of the last consultation, or else for the preselected one.
-    let about = if ask.about.is_empty() { chosen.map_or("", |service| &service.code) } else { &ask.about };
+    let about =
+        if query.about.is_empty() { chosen.map_or("", |service| &service.code) } else { &query.about };
     let guide = guides::panel(&reception.signed, about, false).await;
     let content = html! {
-        @if !ask.recorded.is_empty() { (note(l, true, &format!("{} № {}", l.t("Консультация записана:", "Consultation recorded:"), ask.recorded))) }
-        @if !ask.recorded.is_empty() && !ask.about.is_empty() {
-            @let asks = [("service", &*ask.about), ("number", &ask.recorded), ("print", "1"), ("back", "/reception")];
-            p { a.button.second href=(address("/consultation", &asks)) data-key="F9" { (l.t("Напечатать памятку", "Print a leaflet")) " " kbd { "F9" } } }
+        @if !query.recorded.is_empty() { (note(l, true, &format!("{} № {}", l.t("Консультация записана:", "Consultation recorded:"), query.recorded))) }
+        @if !query.recorded.is_empty() && !query.about.is_empty() {
+            @let asks = [("service", &*query.about), ("number", &query.recorded), ("print", "1"), ("back", "/reception")];
+            p { a.button.second href=(url_with("/consultation", &asks)) data-key="F9" { (l.t("Напечатать памятку", "Print a leaflet")) " " kbd { "F9" } } }
         }
         (guide)
         form.panel #service-form method="post" action=(reception.path("service")) {
             (reception.hidden())
             label for="q" { (l.t("Найти услугу", "Find a service")) }
             div.search {
-                input #q name="q" type="search" value=(ask.q) autocomplete="off" spellcheck="false" autofocus[!typed || found.is_empty()]
+                input #q name="q" type="search" value=(query.q) autocomplete="off" spellcheck="false" autofocus[!typed || found.is_empty()]
                     data-find="/reception/services" data-into="#services" aria-describedby="q-hint";
                 button { @if chosen.is_some() { (l.t("Дальше", "Next")) } @else { (l.t("Найти", "Find")) } }
             }
@@ -183,15 +184,15 @@ pub async fn show(reception: Reception, Query(ask): Query<Ask>) -> Shown<Markup>
 }
 
 /// `GET /reception/services?q=…`: renders the results while the officer types.
-pub async fn list(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(&["officer", "head"])?;
+pub async fn list(signed: SignedIn, Query(query): Query<ServiceQuery>) -> PageResult<Markup> {
+    signed.require_role(&["officer", "head"])?;
     let all = services(&signed).await?;
-    Ok(hits(signed.l, &search(&all, &ask.q), false))
+    Ok(hits(signed.l, &search(&all, &query.q), false))
 }
 
 fn hits(l: Language, services: &[&v1::Service], focus: bool) -> Markup {
     if services.is_empty() {
-        return nothing(l.t(
+        return empty_message(l.t(
             "Такой услуги в каталоге нет. Попробуйте другое слово.",
             "No such service. Try another word.",
         ));
@@ -204,7 +205,7 @@ fn hits(l: Language, services: &[&v1::Service], focus: bool) -> Markup {
                         strong { (name(l, service)) }
                         small { (authority(l, service)) " · " (term(l, service)) }
                     }
-                    a href=(guides::of(&service.code)) tabindex="-1" { (l.t("Подсказки", "Guide")) span.unseen { ": " (name(l, service)) } }
+                    a href=(guides::url(&service.code)) tabindex="-1" { (l.t("Подсказки", "Guide")) span.unseen { ": " (name(l, service)) } }
                     button.small name="consultation" value=(service.code) { (l.t("Консультация", "Advice")) span.unseen { ": " (name(l, service)) } }
                 }
             }
@@ -212,12 +213,12 @@ fn hits(l: Language, services: &[&v1::Service], focus: bool) -> Markup {
     }
 }
 
-pub async fn choose(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
-    let typed = sent.fields.get("q");
-    if sent.fields.has("consultation") {
-        return consultation(&reception, &sent).await;
+pub async fn choose(mut reception: Reception, Form(form): Form<StepForm>) -> PageResult {
+    let typed = form.fields.get("q");
+    if form.fields.has("consultation") {
+        return consultation(&reception, &form).await;
     }
-    let code = match sent.fields.get("service") {
+    let code = match form.fields.get("service") {
         "" if typed.is_empty() => wanted(&reception).await?,
         "" => match search(&services(&reception.signed).await?, typed)[..] {
             [only] => only.code.clone(),
@@ -234,33 +235,33 @@ pub async fn choose(mut reception: Reception, Form(sent): Form<Sent>) -> Shown {
     let today = time::today(reception.office.utc_offset_minutes);
     let known = people::read(reception.l, &reception.fields, today).is_ok()
         && (service.representative || !people::is_represented(&reception.fields))
-        && receives(&service, people::kind(&reception.fields));
+        && is_eligible(&service, people::kind(&reception.fields));
     let next = if known { "documents" } else { "applicant" };
     let mut fields = Fields::default();
     fields.set("service", code);
     fields.set("step", next);
-    reception.keep(&sent.base, &sent.request, fields).await?;
+    reception.save(&form.base, &form.request, fields).await?;
     Ok(Redirect::to(&reception.path(next)).into_response())
 }
 
 /// Returns true if an applicant of this kind may apply for the service.
-pub fn receives(service: &v1::Service, kind: &str) -> bool {
+pub fn is_eligible(service: &v1::Service, kind: &str) -> bool {
     let known = people::KINDS.iter().find(|(one, ..)| *one == kind);
     service.receivers.is_empty()
         || known.is_some_and(|(.., receiver)| service.receivers().any(|one| one == *receiver))
 }
 
-async fn consultation(reception: &Reception, sent: &Sent) -> Shown {
+async fn consultation(reception: &Reception, form: &StepForm) -> PageResult {
     let request = v1::RecordConsultationRequest {
-        meta: forms::meta(&sent.request, 0),
+        meta: forms::meta(&form.request, 0),
         office: reception.office.code.clone(),
         window: reception.signed.window().to_owned(),
         ticket: reception.ticket(),
-        service: sent.fields.get("consultation").to_owned(),
+        service: form.fields.get("consultation").to_owned(),
         note: String::new(),
     };
     let recorded = reception.signed.call(request).await?.consultation;
-    let number = recorded.ok_or_else(|| Trouble::not_found(reception.l))?.number;
-    let about = serde_urlencoded::to_string([("about", sent.fields.get("consultation"))]).unwrap_or_default();
+    let number = recorded.ok_or_else(|| PageError::not_found(reception.l))?.number;
+    let about = serde_urlencoded::to_string([("about", form.fields.get("consultation"))]).unwrap_or_default();
     Ok(Redirect::to(&format!("{}&recorded={number}&{about}", reception.path("service"))).into_response())
 }

@@ -6,9 +6,9 @@ use super::{
     people::{self, REPRESENTATIVE},
 };
 use crate::{
-    error::Shown,
+    error::PageResult,
     ui::{Language, labels, time},
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     extract::Query,
@@ -28,7 +28,7 @@ const NEVER_FILLED: [&str; 2] = ["kind", "poa_"];
 const VISITS_MAX: usize = 5;
 
 /// Fetches all cases of the applicant with this identifying number, oldest first.
-pub async fn cases_of(signed: &Signed, number: &str) -> Shown<Vec<v1::CaseSummary>> {
+pub async fn cases_of(signed: &SignedIn, number: &str) -> PageResult<Vec<v1::CaseSummary>> {
     let mut all = Vec::new();
     let mut page_token = String::new();
     loop {
@@ -44,7 +44,7 @@ pub async fn cases_of(signed: &Signed, number: &str) -> Shown<Vec<v1::CaseSummar
     }
 }
 
-pub async fn case(signed: &Signed, id: &str) -> Shown<v1::Case> {
+pub async fn case(signed: &SignedIn, id: &str) -> PageResult<v1::Case> {
     let request = v1::GetCaseRequest { case_id: id.to_owned(), ..Default::default() };
     Ok(signed.call(request).await?.case.unwrap_or_default())
 }
@@ -56,7 +56,7 @@ pub fn is_open(state: CaseState) -> bool {
 }
 
 /// Normalises an identifying number for a lookup. Returns `None` if it is not complete yet.
-fn whole(name: &str, text: &str) -> Option<String> {
+fn complete_number(name: &str, text: &str) -> Option<String> {
     match name {
         "snils" => parse::snils(text),
         "inn" => parse::inn_of_person(text).or_else(|| parse::inn_of_entity(text)),
@@ -78,8 +78,8 @@ pub struct Known {
 
 /// Looks up the person whose number is in the field `name`, as an applicant or as a representative. The
 /// latest case takes precedence, and earlier ones fill its gaps, such as a representative's date of birth.
-pub async fn known(signed: &Signed, name: &str, text: &str) -> Shown<Option<Known>> {
-    let Some(number) = whole(name, text) else { return Ok(None) };
+pub async fn known(signed: &SignedIn, name: &str, text: &str) -> PageResult<Option<Known>> {
+    let Some(number) = complete_number(name, text) else { return Ok(None) };
     let mut known: Option<Known> = None;
     for summary in cases_of(signed, &number).await?.iter().rev().take(VISITS_MAX) {
         let case = case(signed, &summary.case_id).await?;
@@ -90,7 +90,7 @@ pub async fn known(signed: &Signed, name: &str, text: &str) -> Shown<Option<Know
             !name.starts_with(REPRESENTATIVE) && !NEVER_FILLED.iter().any(|no| name.starts_with(no))
         });
         let known = known.get_or_insert_with(|| Known { fields: Fields::default(), case });
-        fields.take(std::mem::take(&mut known.fields));
+        fields.merge(std::mem::take(&mut known.fields));
         known.fields = fields;
         if known.fields.has("birth_date") {
             break;
@@ -109,33 +109,36 @@ fn is_same(one: &str, other: &str) -> bool {
 
 /// `GET /reception/known?snils=…`: returns the values that the script prefills, and the case that they come
 /// from.
-pub async fn show(signed: Signed, Query(ask): Query<Fields>) -> Shown {
-    signed.needs(&["officer", "head"])?;
-    let Some((asked, text)) = ask.iter().next() else { return Ok(StatusCode::NO_CONTENT.into_response()) };
-    let name = asked.trim_start_matches(REPRESENTATIVE);
-    let prefix = if name == asked { "" } else { REPRESENTATIVE };
-    if !NUMBERS.contains(&name) || whole(name, text).is_none() {
+pub async fn show(signed: SignedIn, Query(query): Query<Fields>) -> PageResult {
+    signed.require_role(&["officer", "head"])?;
+    let Some((field_name, text)) = query.iter().next() else {
+        return Ok(StatusCode::NO_CONTENT.into_response());
+    };
+    let name = field_name.trim_start_matches(REPRESENTATIVE);
+    let prefix = if name == field_name { "" } else { REPRESENTATIVE };
+    if !NUMBERS.contains(&name) || complete_number(name, text).is_none() {
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
     let answer: Response = match known(&signed, name, text).await? {
         Some(known) => {
             let fields = known.fields.under(prefix);
             let from = source(&signed, &known.case);
-            notice(signed.l, prefix, &from, fields.iter().filter(|(name, _)| *name != asked)).into_response()
+            notice(signed.l, prefix, &from, fields.iter().filter(|(name, _)| *name != field_name))
+                .into_response()
         }
-        None if name == "document" && signed.visit.is_alone() => {
-            let words = signed.l.t(
+        None if name == "document" && signed.visit.is_offline() => {
+            let message = signed.l.t(
                 "Открытых дел с этим документом в офисе нет; прежние визиты без связи не видны",
                 "The office has no open case with this document; earlier visits are not seen without the line",
             );
-            html! { p { small { (words) } } }.into_response()
+            html! { p { small { (message) } } }.into_response()
         }
         // Report only that the document is unknown, because a new document may belong to a person who is
         // known by СНИЛС.
         None if name == "document" => {
-            let words =
+            let message =
                 signed.l.t("С этим документом ещё не приходили", "Nobody has come with this document before");
-            html! { p { small { (words) } } }.into_response()
+            html! { p { small { (message) } } }.into_response()
         }
         None => StatusCode::NO_CONTENT.into_response(),
     };
@@ -143,7 +146,7 @@ pub async fn show(signed: Signed, Query(ask): Query<Fields>) -> Shown {
 }
 
 /// Describes the earlier case that supplied the data, e.g. `100 0000 0018 от 22.12.2026`.
-pub fn source(signed: &Signed, case: &v1::Case) -> String {
+pub fn source(signed: &SignedIn, case: &v1::Case) -> String {
     let offset = signed.office().map(|office| office.utc_offset_minutes).unwrap_or_default();
     let moment = time::moment(case.opened_at.as_ref(), offset);
     let day = moment.split(' ').next().unwrap_or_default();
@@ -185,10 +188,10 @@ mod tests {
 
     #[test]
     fn only_whole_numbers_are_looked_for() {
-        assert_eq!(whole("document", "45 12 123456").as_deref(), Some("4512123456"));
-        assert_eq!(whole("document", "45 12 12345"), None);
-        assert_eq!(whole("document", "IV-АИ 123456").as_deref(), Some("IV-АИ123456"));
-        assert_eq!(whole("snils", "112-233-445 9"), None);
-        assert_eq!(whole("inn", "7707083893").as_deref(), Some("7707083893"));
+        assert_eq!(complete_number("document", "45 12 123456").as_deref(), Some("4512123456"));
+        assert_eq!(complete_number("document", "45 12 12345"), None);
+        assert_eq!(complete_number("document", "IV-АИ 123456").as_deref(), Some("IV-АИ123456"));
+        assert_eq!(complete_number("snils", "112-233-445 9"), None);
+        assert_eq!(complete_number("inn", "7707083893").as_deref(), Some("7707083893"));
     }
 }

@@ -1,9 +1,9 @@
 //! The administrator's pages for defining registers: their columns, who may read them and which services add
 //! entries to them.
 
-use super::{KEEPERS, Sent, beside, registers};
+use super::{ADMIN_ROLES, FormPairs, attach_to_field, registers};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::names,
     server::App,
@@ -11,7 +11,7 @@ use crate::{
         Language, page,
         parts::{Field, field, note, request},
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -30,7 +30,7 @@ const NEW: &str = "-new";
 /// The cluster's limit on a register's columns.
 const COLUMNS_MAX: usize = 20;
 /// The number of blank rows for new columns. Saving the form provides as many again.
-const SPARE: usize = 5;
+const BLANK_ROWS: usize = 5;
 
 const SOURCES: [(ColumnSource, &str, &str); 11] = [
     (ColumnSource::Unspecified, "вручную", "by hand"),
@@ -55,32 +55,33 @@ pub fn routes() -> Router<Arc<App>> {
     Router::new().route(PATH, get(all).post(save)).route("/admin/registers/{code}", get(one))
 }
 
-async fn all(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
-    signed.needs(KEEPERS)?;
+async fn all(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    signed.require_role(ADMIN_ROLES)?;
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
     let title = l.t("Реестры", "Registers");
     let content = html! {
         div.bar { h1 { (title) } a.button href=(format!("{PATH}/{NEW}")) { (l.t("Новый реестр", "New register")) } }
-        @if ask.has("saved") { (note(l, true, l.t("Реестр сохранён", "The register is saved"))) }
+        @if query.has("saved") { (note(l, true, l.t("Реестр сохранён", "The register is saved"))) }
         (registers(l, PATH, &found))
     };
     Ok(page::full(&signed, title, content))
 }
 
-async fn one(signed: Signed, Path(code): Path<String>) -> Shown<Markup> {
-    signed.needs(KEEPERS)?;
+async fn one(signed: SignedIn, Path(code): Path<String>) -> PageResult<Markup> {
+    signed.require_role(ADMIN_ROLES)?;
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
     let register = match found.into_iter().find(|register| register.code == code) {
         Some(register) => register,
         None if code == NEW => v1::Register::default(),
-        None => return Err(Trouble::not_found(l)),
+        None => return Err(PageError::not_found(l)),
     };
     let services = names::services(&signed.visit).await?;
     let title =
         if code == NEW { l.t("Новый реестр", "New register") } else { register.name.as_str() };
-    let (empty, lines) = (v1::RegisterColumn::default(), (register.columns.len() + SPARE).min(COLUMNS_MAX));
+    let (empty, lines) =
+        (v1::RegisterColumn::default(), (register.columns.len() + BLANK_ROWS).min(COLUMNS_MAX));
     let content = html! {
         h1 { (title) }
         form #register method="post" action=(PATH) {
@@ -150,8 +151,8 @@ fn column(l: Language, place: usize, column: &v1::RegisterColumn) -> Markup {
     }
 }
 
-async fn save(signed: Signed, Form(sent): Form<Sent>) -> Shown<Redirect> {
-    signed.needs(KEEPERS)?;
+async fn save(signed: SignedIn, Form(sent): Form<FormPairs>) -> PageResult<Redirect> {
+    signed.require_role(ADMIN_ROLES)?;
     let l = signed.l;
     let (form, revision) = (sent.get("request"), sent.number::<u64>("revision"));
     let column = |place: usize| {
@@ -187,13 +188,15 @@ async fn save(signed: Signed, Form(sent): Form<Sent>) -> Shown<Redirect> {
             other.revision == 1 && other.name == register.name.trim() && other.entries == 0
         };
         if known.iter().any(|other| other.code.eq_ignore_ascii_case(&register.code) && !same(other)) {
-            return Err(Trouble::new(l, "")
-                .at("code", l.t("Реестр с таким кодом уже есть", "A register has this code already")));
+            return Err(PageError::new(l, "").with_field(
+                "code",
+                l.t("Реестр с таким кодом уже есть", "A register has this code already"),
+            ));
         }
     }
     signed
         .call(v1::PutRegisterRequest { meta: forms::meta(&form, 0), register: Some(register) })
         .await
-        .map_err(beside)?;
+        .map_err(attach_to_field)?;
     Ok(Redirect::to(&format!("{PATH}?saved=1")))
 }

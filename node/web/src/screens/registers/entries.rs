@@ -1,8 +1,8 @@
 //! The officer's register pages: searching entries, adding one manually, correcting it and striking it out.
 
-use super::{Ask, Sent, WORKERS, beside, listing, public, registers, shown};
+use super::{CASE_ROLES, FormPairs, ListQuery, attach_to_field, display_value, listing, public, registers};
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
     screens::names,
     server::App,
@@ -11,7 +11,7 @@ use crate::{
         parts::{Field, field, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -24,7 +24,7 @@ use okno_client::v1::{self, ColumnKind};
 use std::{collections::BTreeMap, sync::Arc};
 
 /// The prefix that precedes a column's code in the name of its form field.
-const VALUES: &str = "values.";
+const VALUE_PREFIX: &str = "values.";
 
 type Values = BTreeMap<String, String>;
 
@@ -36,8 +36,8 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/registers/{code}/{number}/strike", post(strike))
 }
 
-async fn all(signed: Signed) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn all(signed: SignedIn) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let found = signed.call(v1::ListRegistersRequest::default()).await?.registers;
     let title = l.t("Реестры", "Registers");
@@ -54,8 +54,8 @@ fn fields(l: Language, register: &v1::Register, values: &Values) -> Markup {
         @if register.public { p { (l.t("Реестр открыт всем: то, что вы запишете, увидит любой.", "The register is public: anybody will see what you write.")) } }
         @for column in &register.columns {
             (field(Field {
-                name: &format!("{VALUES}{}", column.code), label: &column.name, required: column.required,
-                value: &shown(l, column, values.get(&column.code)),
+                name: &format!("{VALUE_PREFIX}{}", column.code), label: &column.name, required: column.required,
+                value: &display_value(l, column, values.get(&column.code)),
                 hint: if column.kind() == ColumnKind::Date { l.t("Дата: 21.11.2026", "A date: 21.11.2026") } else { "" },
                 ..Field::default()
             }))
@@ -63,19 +63,27 @@ fn fields(l: Language, register: &v1::Register, values: &Values) -> Markup {
     }
 }
 
-fn values(sent: &Sent) -> Values {
-    sent.0
+fn values(form: &FormPairs) -> Values {
+    form.0
         .iter()
-        .filter_map(|(name, text)| Some((name.strip_prefix(VALUES)?.to_owned(), text.clone())))
+        .filter_map(|(name, text)| Some((name.strip_prefix(VALUE_PREFIX)?.to_owned(), text.clone())))
         .collect()
 }
 
-async fn one(signed: Signed, Path(code): Path<String>, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn one(
+    signed: SignedIn,
+    Path(code): Path<String>,
+    Query(query): Query<ListQuery>,
+) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
-    let search = ask.q.clone();
-    let list =
-        v1::ListRegisterEntriesRequest { register: code, search, page_token: ask.page, ..Default::default() };
+    let search = query.q.clone();
+    let list = v1::ListRegisterEntriesRequest {
+        register: code,
+        search,
+        page_token: query.page,
+        ..Default::default()
+    };
     let found = signed.call(list).await?;
     let register = found.register.unwrap_or_default();
     let path = format!("/registers/{}", register.code);
@@ -91,14 +99,14 @@ async fn one(signed: Signed, Path(code): Path<String>, Query(ask): Query<Ask>) -
                 }
             }
         }
-        (listing(l, (&path, true), &register, &found.entries, (&ask.q, &found.next_page_token)))
+        (listing(l, (&path, true), &register, &found.entries, (&query.q, &found.next_page_token)))
     };
     Ok(page::full(&signed, &register.name, content))
 }
 
 /// Redirects to an entry's page, or to the register's page if `number` is 0. The cluster has already accepted
 /// `code` as a register's code.
-fn to(code: &str, number: u64) -> Redirect {
+fn redirect_to(code: &str, number: u64) -> Redirect {
     let code: String =
         code.chars().filter(|letter| letter.is_ascii_alphanumeric() || "._-".contains(*letter)).collect();
     Redirect::to(&if number == 0 {
@@ -108,19 +116,23 @@ fn to(code: &str, number: u64) -> Redirect {
     })
 }
 
-async fn add(signed: Signed, Path(code): Path<String>, Form(sent): Form<Sent>) -> Shown<Redirect> {
-    signed.needs(WORKERS)?;
+async fn add(
+    signed: SignedIn,
+    Path(code): Path<String>,
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
     let add = v1::AddRegisterEntryRequest {
-        meta: forms::meta(&sent.get("request"), 0),
+        meta: forms::meta(&form.get("request"), 0),
         register: code.clone(),
         office: signed.office()?.code.clone(),
-        values: values(&sent),
+        values: values(&form),
     };
-    Ok(to(&code, signed.call(add).await.map_err(beside)?.number))
+    Ok(redirect_to(&code, signed.call(add).await.map_err(attach_to_field)?.number))
 }
 
-async fn entry(signed: Signed, Path((code, number)): Path<(String, u64)>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn entry(signed: SignedIn, Path((code, number)): Path<(String, u64)>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?);
     let found = signed.call(v1::GetRegisterEntryRequest { read: None, register: code, number }).await?;
     let (register, entry) = (found.register.unwrap_or_default(), found.entry.unwrap_or_default());
@@ -143,7 +155,7 @@ async fn entry(signed: Signed, Path((code, number)): Path<(String, u64)>) -> Sho
         div.columns {
             div {
                 section.panel #entry {
-                    dl { @for column in &register.columns { dt { (column.name) } dd { (shown(l, column, entry.values.get(&column.code))) } } }
+                    dl { @for column in &register.columns { dt { (column.name) } dd { (display_value(l, column, entry.values.get(&column.code))) } } }
                     @if !entry.case_id.is_empty() { p { a href=(format!("/cases/{}", entry.case_id)) { (l.t("Дело, из которого запись", "The case that it came from")) } } }
                 }
                 (changes(l, &register, &found.changes, &people, office.utc_offset_minutes))
@@ -196,7 +208,7 @@ fn changes(
                     @if let (Some(before), "corrected") = (changes[..place].last(), change.kind.as_str()) {
                         @for column in &register.columns {
                             @let (old, new) = (before.values.get(&column.code), change.values.get(&column.code));
-                            @if old != new { br; (column.name) ": " del { (shown(l, column, old)) } " → " ins { (shown(l, column, new)) } }
+                            @if old != new { br; (column.name) ": " del { (display_value(l, column, old)) } " → " ins { (display_value(l, column, new)) } }
                         }
                     }
                 }
@@ -206,33 +218,33 @@ fn changes(
 }
 
 async fn correct(
-    signed: Signed,
+    signed: SignedIn,
     Path((code, number)): Path<(String, u64)>,
-    Form(sent): Form<Sent>,
-) -> Shown<Redirect> {
-    signed.needs(WORKERS)?;
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
     let correct = v1::CorrectRegisterEntryRequest {
-        meta: forms::meta(&sent.get("request"), 0),
+        meta: forms::meta(&form.get("request"), 0),
         register: code.clone(),
         number,
-        values: values(&sent),
-        reason: sent.get("reason"),
-        revision: sent.number("revision"),
+        values: values(&form),
+        reason: form.get("reason"),
+        revision: form.number("revision"),
     };
-    signed.call(correct).await.map_err(beside)?;
-    Ok(to(&code, number))
+    signed.call(correct).await.map_err(attach_to_field)?;
+    Ok(redirect_to(&code, number))
 }
 
 async fn strike(
-    signed: Signed,
+    signed: SignedIn,
     Path((code, number)): Path<(String, u64)>,
-    Form(sent): Form<Sent>,
-) -> Shown<Redirect> {
-    signed.needs(WORKERS)?;
-    let (meta, reason) = (forms::meta(&sent.get("request"), 0), sent.get("reason"));
+    Form(form): Form<FormPairs>,
+) -> PageResult<Redirect> {
+    signed.require_role(CASE_ROLES)?;
+    let (meta, reason) = (forms::meta(&form.get("request"), 0), form.get("reason"));
     signed
         .call(v1::StrikeRegisterEntryRequest { meta, register: code.clone(), number, reason })
         .await
-        .map_err(beside)?;
-    Ok(to(&code, number))
+        .map_err(attach_to_field)?;
+    Ok(redirect_to(&code, number))
 }

@@ -1,18 +1,18 @@
 //! Guides to services: a panel beside the officer's work, a searchable page, and an editor for
 //! administrators.
 
-use super::{KEEPERS, Sent, WORKERS, beside, further, search};
+use super::{ADMIN_ROLES, CASE_ROLES, FormPairs, attach_to_field, next_page_link, search};
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
-    screens::{address, names},
+    screens::{names, url_with},
     server::App,
     ui::{
         Language, page,
-        parts::{note, nothing, request},
+        parts::{empty_message, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{Form, Router, extract::Query, response::Redirect, routing::get};
 use maud::{Markup, html};
@@ -24,12 +24,12 @@ const EXAMPLE: &str = "# Схема: Как идёт услуга\nПриём, �
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
-        .route("/guides", get(look))
+        .route("/guides", get(browse))
         .route("/admin/guides", get(all))
         .route(EDIT, get(edit).post(save))
 }
 
-async fn guide(signed: &Signed, service: &str) -> Shown<v1::Guide> {
+async fn guide(signed: &SignedIn, service: &str) -> PageResult<v1::Guide> {
     Ok(signed
         .call(v1::GetGuideRequest { read: None, service: service.to_owned() })
         .await?
@@ -38,13 +38,13 @@ async fn guide(signed: &Signed, service: &str) -> Shown<v1::Guide> {
 }
 
 /// Returns the URL of a service's guide.
-pub fn of(service: &str) -> String {
-    address("/guides", &[("service", service)])
+pub fn url(service: &str) -> String {
+    url_with("/guides", &[("service", service)])
 }
 
 /// Renders a service's guide as a panel, with its checklists expanded if `checking` is set. It renders
 /// nothing if there is no guide or it cannot be read, so that work can continue.
-pub async fn panel(signed: &Signed, service: &str, checking: bool) -> Markup {
+pub async fn panel(signed: &SignedIn, service: &str, checking: bool) -> Markup {
     let l = signed.l;
     let found = if service.is_empty() {
         Vec::new()
@@ -90,14 +90,14 @@ fn name<'a>(l: Language, services: &'a names::Names, service: &'a str) -> &'a st
     }
 }
 
-async fn look(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
-    let (l, asked, service) = (signed.l, ask.get("q"), ask.get("service"));
+async fn browse(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
+    let (l, search_text, service) = (signed.l, query.get("q"), query.get("service"));
     let services = names::services(&signed.visit).await?;
     let (mut found, next) = if service.is_empty() {
         let list = v1::ListGuidesRequest {
-            search: asked.clone(),
-            page_token: ask.get("page"),
+            search: search_text.clone(),
+            page_token: query.get("page"),
             ..Default::default()
         };
         let found = signed.call(list).await?;
@@ -109,21 +109,21 @@ async fn look(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
     let title = l.t("Подсказки", "Guides");
     let content = html! {
         h1 { (title) }
-        (search(l, "/guides", &asked, l.t("Слова из вопроса или из названия услуги", "Words of the question, or of the service's name")))
+        (search(l, "/guides", &search_text, l.t("Слова из вопроса или из названия услуги", "Words of the question, or of the service's name")))
         @for guide in &found {
             section.panel.guide {
                 h2 { (name(l, &services, &guide.service)) }
-                (articles(l, &guide.articles, |_| !asked.is_empty() || !service.is_empty()))
+                (articles(l, &guide.articles, |_| !search_text.is_empty() || !service.is_empty()))
             }
         }
-        @if found.is_empty() { (nothing(if asked.is_empty() { l.t("Подсказок пока нет. Их пишет администратор.", "There are none yet. An administrator writes them.") } else { l.t("Ничего не найдено.", "Nothing was found.") })) }
-        (further(l, "/guides", &[("q", asked.as_str())], &next))
+        @if found.is_empty() { (empty_message(if search_text.is_empty() { l.t("Подсказок пока нет. Их пишет администратор.", "There are none yet. An administrator writes them.") } else { l.t("Ничего не найдено.", "Nothing was found.") })) }
+        (next_page_link(l, "/guides", &[("q", search_text.as_str())], &next))
     };
     Ok(page::full(&signed, title, content))
 }
 
-async fn all(signed: Signed) -> Shown<Markup> {
-    signed.needs(KEEPERS)?;
+async fn all(signed: SignedIn) -> PageResult<Markup> {
+    signed.require_role(ADMIN_ROLES)?;
     let l = signed.l;
     let services = names::services(&signed.visit).await?;
     let (mut written, mut page_token) = (BTreeMap::new(), String::new());
@@ -146,7 +146,7 @@ async fn all(signed: Signed) -> Shown<Markup> {
             thead { tr { th { (l.t("Услуга", "Service")) } th.number { (l.t("Разделов", "Articles")) } th { (l.t("Изменено", "Changed")) } } }
             tbody { @for service in [""].into_iter().chain(services.keys().map(String::as_str)) { tr {
                 @let (count, changed) = written.get(service).copied().unwrap_or_default();
-                th scope="row" { a href=(address(EDIT, &[("service", service)])) { (name(l, &services, service)) } }
+                th scope="row" { a href=(url_with(EDIT, &[("service", service)])) { (name(l, &services, service)) } }
                 td.number { (count) }
                 td { (time::date(changed.as_ref(), 0)) }
             } } }
@@ -155,15 +155,15 @@ async fn all(signed: Signed) -> Shown<Markup> {
     Ok(page::full(&signed, title, content))
 }
 
-async fn edit(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
-    signed.needs(KEEPERS)?;
+async fn edit(signed: SignedIn, Query(query): Query<FormPairs>) -> PageResult<Markup> {
+    signed.require_role(ADMIN_ROLES)?;
     let l = signed.l;
     let (guide, services) =
-        (guide(&signed, &ask.get("service")).await?, names::services(&signed.visit).await?);
+        (guide(&signed, &query.get("service")).await?, names::services(&signed.visit).await?);
     let title = name(l, &services, &guide.service);
     let content = html! {
         h1 { (title) }
-        @if ask.has("saved") { (note(l, true, l.t("Сохранено, сотрудники уже это видят", "Saved; officers see it now"))) }
+        @if query.has("saved") { (note(l, true, l.t("Сохранено, сотрудники уже это видят", "Saved; officers see it now"))) }
         div.columns {
             form.panel method="post" action=(EDIT) {
                 (request())
@@ -188,14 +188,14 @@ async fn edit(signed: Signed, Query(ask): Query<Sent>) -> Shown<Markup> {
     Ok(page::full(&signed, title, content))
 }
 
-async fn save(signed: Signed, Form(sent): Form<Sent>) -> Shown<Redirect> {
-    signed.needs(KEEPERS)?;
+async fn save(signed: SignedIn, Form(form): Form<FormPairs>) -> PageResult<Redirect> {
+    signed.require_role(ADMIN_ROLES)?;
     let put = v1::PutGuideRequest {
-        meta: forms::meta(&sent.get("request"), 0),
-        service: sent.get("service"),
-        text: sent.get("text"),
-        revision: Some(sent.number("revision")),
+        meta: forms::meta(&form.get("request"), 0),
+        service: form.get("service"),
+        text: form.get("text"),
+        revision: Some(form.number("revision")),
     };
-    signed.call(put).await.map_err(beside)?;
-    Ok(Redirect::to(&address(EDIT, &[("service", &sent.get("service")), ("saved", "1")])))
+    signed.call(put).await.map_err(attach_to_field)?;
+    Ok(Redirect::to(&url_with(EDIT, &[("service", &form.get("service")), ("saved", "1")])))
 }

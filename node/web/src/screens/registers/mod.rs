@@ -8,10 +8,10 @@ mod public;
 pub mod requests;
 
 use crate::{
-    error::Trouble,
-    screens::address,
+    error::PageError,
+    screens::url_with,
     server::App,
-    ui::{Language, parts::nothing, time},
+    ui::{Language, parts::empty_message, time},
 };
 use axum::Router;
 use maud::{Markup, html};
@@ -19,8 +19,8 @@ use okno_client::v1::{self, ColumnKind};
 use serde::Deserialize;
 use std::sync::Arc;
 
-pub(super) const WORKERS: &[&str] = &["officer", "head"];
-const KEEPERS: &[&str] = &["administrator"];
+pub(super) const CASE_ROLES: &[&str] = &["officer", "head"];
+const ADMIN_ROLES: &[&str] = &["administrator"];
 
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
@@ -34,7 +34,7 @@ pub fn routes() -> Router<Arc<App>> {
 /// The query parameters of a list: the search text and the page.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-struct Ask {
+struct ListQuery {
     q: String,
     /// The page token.
     page: String,
@@ -43,9 +43,9 @@ struct Ask {
 /// The names and values of a form whose fields are not known in advance, in form order.
 #[derive(Debug, Deserialize)]
 #[serde(transparent)]
-pub(super) struct Sent(Vec<(String, String)>);
+pub(super) struct FormPairs(Vec<(String, String)>);
 
-impl Sent {
+impl FormPairs {
     pub(super) fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
         self.0.iter().filter(move |(own, _)| own == name).map(|(_, value)| value.as_str())
     }
@@ -64,27 +64,27 @@ impl Sent {
 }
 
 /// Attaches a validation refusal to the field that it names. These forms use the same field names as the API.
-pub(super) fn beside(mut trouble: Trouble) -> Trouble {
-    if trouble.is("FIELD_INVALID") || trouble.is("FIELD_TOO_LONG") {
-        let field = trouble.details.keys().next().cloned().unwrap_or_default();
-        let text = std::mem::take(&mut trouble.text);
+pub(super) fn attach_to_field(mut error: PageError) -> PageError {
+    if error.is("FIELD_INVALID") || error.is("FIELD_TOO_LONG") {
+        let field = error.details.keys().next().cloned().unwrap_or_default();
+        let text = std::mem::take(&mut error.text);
         let text = text.strip_prefix(&format!("{field}: ")).unwrap_or(&text);
-        return trouble.at(&field, text);
+        return error.with_field(&field, text);
     }
-    trouble
+    error
 }
 
 /// Renders a required multi-line text field.
-pub(super) fn area(name: &str, label: &str, value: &str, rows: u8) -> Markup {
+pub(super) fn text_area(name: &str, label: &str, value: &str, rows: u8) -> Markup {
     html! { div.field { label for=(name) { (label) } textarea id=(name) name=(name) rows=(rows) required { (value) } } }
 }
 
-fn search(l: Language, action: &str, asked: &str, hint: &str) -> Markup {
+fn search(l: Language, action: &str, search_text: &str, hint: &str) -> Markup {
     html! {
         form.looking role="search" method="get" action=(action) {
             label.unseen for="q" { (l.t("Что найти", "What to find")) }
             div.search {
-                input #q name="q" type="search" value=(asked) autocomplete="off" aria-describedby="q-hint";
+                input #q name="q" type="search" value=(search_text) autocomplete="off" aria-describedby="q-hint";
                 button { (l.t("Найти", "Find")) }
             }
             small #q-hint { (hint) }
@@ -93,13 +93,13 @@ fn search(l: Language, action: &str, asked: &str, hint: &str) -> Markup {
 }
 
 /// Renders the link to a list's next page, if there is one.
-pub(super) fn further(l: Language, path: &str, asks: &[(&str, &str)], token: &str) -> Markup {
-    let next = address(path, &[asks, &[("page", token)]].concat());
+pub(super) fn next_page_link(l: Language, path: &str, params: &[(&str, &str)], token: &str) -> Markup {
+    let next = url_with(path, &[params, &[("page", token)]].concat());
     html! { @if !token.is_empty() { p.onward { a.button.second #further href=(next) { (l.t("Дальше", "Further")) } } } }
 }
 
 /// Formats a register value for display, according to its column's kind.
-fn shown(l: Language, column: &v1::RegisterColumn, text: Option<&String>) -> String {
+fn display_value(l: Language, column: &v1::RegisterColumn, text: Option<&String>) -> String {
     let text = text.map_or("", String::as_str);
     match column.kind() {
         ColumnKind::Date => time::day(text),
@@ -115,14 +115,14 @@ fn listing(
     (path, linked): (&str, bool),
     register: &v1::Register,
     entries: &[v1::RegisterEntry],
-    (asked, next): (&str, &str),
+    (search_text, next): (&str, &str),
 ) -> Markup {
     let hint = l.t(
         "Начала слов в любом порядке или номер записи: № 12",
         "Beginnings of words, or an entry's number: # 12",
     );
     html! {
-        (search(l, path, asked, hint))
+        (search(l, path, search_text, hint))
         @if !entries.is_empty() {
             div.sideways tabindex="0" role="region" aria-label=(l.t("Записи", "Entries")) { table #entries {
                 thead { tr { th { "№" } @for column in &register.columns { th { (column.name) } } } }
@@ -132,20 +132,20 @@ fn listing(
                         @else { (entry.number) }
                         @if entry.struck { " " span.tag.late { (l.t("исключена", "struck out")) } }
                     }
-                    @for column in &register.columns { td { (shown(l, column, entry.values.get(&column.code))) } }
+                    @for column in &register.columns { td { (display_value(l, column, entry.values.get(&column.code))) } }
                 } } }
             } }
-        } @else if !next.is_empty() { (nothing(l.t("В этой части реестра ничего нет, поиск можно продолжить.", "Nothing in this part of the register; the search can go on.")))
-        } @else if asked.is_empty() { (nothing(l.t("Записей нет.", "There are no entries.")))
-        } @else { (nothing(l.t("Ничего не найдено.", "Nothing was found."))) }
-        (further(l, path, &[("q", asked)], next))
+        } @else if !next.is_empty() { (empty_message(l.t("В этой части реестра ничего нет, поиск можно продолжить.", "Nothing in this part of the register; the search can go on.")))
+        } @else if search_text.is_empty() { (empty_message(l.t("Записей нет.", "There are no entries.")))
+        } @else { (empty_message(l.t("Ничего не найдено.", "Nothing was found."))) }
+        (next_page_link(l, path, &[("q", search_text)], next))
     }
 }
 
 /// Renders a table of registers, each linking to its page below `path`.
 fn registers(l: Language, path: &str, registers: &[v1::Register]) -> Markup {
     html! {
-        @if registers.is_empty() { (nothing(l.t("Реестров пока нет.", "There are no registers yet."))) } @else {
+        @if registers.is_empty() { (empty_message(l.t("Реестров пока нет.", "There are no registers yet."))) } @else {
             table #registers {
                 thead { tr { th { (l.t("Реестр", "Register")) } th { (l.t("Кому открыт", "Open to")) } th.number { (l.t("Записей", "Entries")) } } }
                 tbody { @for one in registers { tr {

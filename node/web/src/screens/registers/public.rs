@@ -1,8 +1,8 @@
 //! The pages of public registers, which anyone can read without signing in.
 
-use super::{Ask, listing, registers};
+use super::{ListQuery, listing, registers};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     server::App,
     ui::{Language, page},
     visit::Visit,
@@ -24,7 +24,7 @@ pub fn routes() -> Router<Arc<App>> {
 
 /// Returns options for reading from the node's local store, so that anonymous requests put no load on the
 /// leader.
-fn read() -> Option<v1::ReadOptions> {
+fn local_read() -> Option<v1::ReadOptions> {
     Some(v1::ReadOptions { consistency: v1::Consistency::Local.into(), ..Default::default() })
 }
 
@@ -33,31 +33,31 @@ fn frame(l: Language, title: &str, content: Markup) -> Markup {
     page::visitors(l, title, "open", None, lost, content)
 }
 
-async fn all(visit: Visit) -> Shown<Markup> {
+async fn all(visit: Visit) -> PageResult<Markup> {
     let l = visit.l;
-    let found = visit.call(v1::ListRegistersRequest { read: read() }).await?.registers;
+    let found = visit.call(v1::ListRegistersRequest { read: local_read() }).await?.registers;
     let title = l.t("Открытые реестры", "Public registers");
     Ok(frame(l, title, html! { h1 { (title) } (registers(l, PATH, &found)) }))
 }
 
-async fn one(visit: Visit, Path(code): Path<String>, Query(ask): Query<Ask>) -> Shown<Markup> {
+async fn one(visit: Visit, Path(code): Path<String>, Query(query): Query<ListQuery>) -> PageResult<Markup> {
     let l = visit.l;
     let request = v1::ListPublicEntriesRequest {
-        read: read(),
+        read: local_read(),
         register: code,
-        search: ask.q.clone(),
+        search: query.q.clone(),
         page_size: 0,
-        page_token: ask.page,
+        page_token: query.page,
     };
     let found = visit.call(request).await;
-    let found = found
-        .map_err(|trouble| if trouble.is("REGISTER_UNKNOWN") { Trouble::not_found(l) } else { trouble })?;
+    let found =
+        found.map_err(|error| if error.is("REGISTER_UNKNOWN") { PageError::not_found(l) } else { error })?;
     let register = found.register.unwrap_or_default();
     let path = format!("{PATH}/{}", register.code);
     let content = html! {
         p { a href=(PATH) { (l.t("Все открытые реестры", "All public registers")) } }
         h1 { (register.name) }
-        (listing(l, (&path, false), &register, &found.entries, (&ask.q, &found.next_page_token)))
+        (listing(l, (&path, false), &register, &found.entries, (&query.q, &found.next_page_token)))
     };
     Ok(frame(l, &register.name, content))
 }

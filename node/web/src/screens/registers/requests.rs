@@ -1,17 +1,17 @@
 //! Interagency requests and answers exchanged by letter or phone: the list of unanswered requests, and the
 //! delivery details on a case's page.
 
-use super::{Ask, WORKERS, further};
+use super::{CASE_ROLES, ListQuery, next_page_link};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     screens::names,
     server::App,
     ui::{
         Language, labels, page,
-        parts::{Field, field, nothing},
+        parts::{Field, empty_message, field},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{Router, extract::Query, routing::get};
 use maud::{Markup, html};
@@ -34,7 +34,7 @@ pub fn routes() -> Router<Arc<App>> {
 /// The delivery details submitted by [`fields`]: how a request was sent or its answer arrived.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub struct Way {
+pub struct DeliveryForm {
     #[serde(rename = "way.means")]
     means: String,
     #[serde(rename = "way.number")]
@@ -71,16 +71,16 @@ pub fn fields(l: Language, step: &str, answer: bool) -> Markup {
     }
 }
 
-impl Way {
+impl DeliveryForm {
     /// Performs the step together with its delivery details. Returns false and does nothing if no means of
     /// delivery was chosen or the step has no such details.
     pub async fn record(
         self,
-        signed: &Signed,
+        signed: &SignedIn,
         meta: Option<v1::RequestMeta>,
         case_id: &str,
         step: &Step,
-    ) -> Result<bool, Trouble> {
+    ) -> Result<bool, PageError> {
         let Self { means, number, person, phone, day } = self;
         let Ok(means) = means.parse() else { return Ok(false) };
         let (case_id, way) = (case_id.to_owned(), Some(v1::RequestWay { means, number, person, phone, day }));
@@ -94,13 +94,13 @@ impl Way {
             }
             _ => return Ok(false),
         };
-        done.map(|()| true).map_err(super::beside)
+        done.map(|()| true).map_err(super::attach_to_field)
     }
 }
 
 /// Describes when and how a request was sent or its answer arrived, e.g. `25.12.2026 письмом, исх. № 12`.
 /// Without delivery details it returns `recorded`, the time of recording.
-pub fn told(l: Language, way: Option<&v1::RequestWay>, answer: bool, recorded: &str) -> String {
+pub fn describe_delivery(l: Language, way: Option<&v1::RequestWay>, answer: bool, recorded: &str) -> String {
     let Some(way) = way else { return recorded.to_owned() };
     let means = MEANS
         .iter()
@@ -117,14 +117,14 @@ pub fn told(l: Language, way: Option<&v1::RequestWay>, answer: bool, recorded: &
     format!("{} {means}{}", time::day(&way.day), more.collect::<String>())
 }
 
-async fn waiting(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+async fn waiting(signed: SignedIn, Query(query): Query<ListQuery>) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let (l, office) = (signed.l, signed.office()?);
     let list = v1::ListWaitingRequestsRequest {
         read: None,
         office: office.code.clone(),
         page_size: 200,
-        page_token: ask.page,
+        page_token: query.page,
     };
     let (found, services) = tokio::try_join!(signed.call(list), names::services(&signed.visit))?;
     let mut waiting = found.requests;
@@ -133,7 +133,7 @@ async fn waiting(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
     let content = html! {
         h1 { (title) }
         p.subject { (l.t("Отправленные письмом, по телефону или иначе вручную. Ответ вносится на странице дела.", "Those that went by letter, telephone or otherwise by hand. The answer is entered on the case's page.")) }
-        @if waiting.is_empty() { (nothing(l.t("Таких запросов нет.", "There are none."))) } @else {
+        @if waiting.is_empty() { (empty_message(l.t("Таких запросов нет.", "There are none."))) } @else {
             table #waiting {
                 thead { tr { th { (l.t("Дело", "Case")) } th { (l.t("Куда", "To")) } th { (l.t("О чём", "About")) } th { (l.t("Отправлен", "Sent")) } th { (l.t("Ждём до", "Expected by")) } } }
                 tbody { @for one in &waiting { @if let Some(asked) = &one.request { tr {
@@ -143,14 +143,14 @@ async fn waiting(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
                     }
                     td { (asked.authority) }
                     td { (asked.subject) }
-                    td { (told(l, asked.sent_by.as_ref(), false, &time::date(asked.sent_at.as_ref(), office.utc_offset_minutes))) }
+                    td { (describe_delivery(l, asked.sent_by.as_ref(), false, &time::date(asked.sent_at.as_ref(), office.utc_offset_minutes))) }
                     td { @if let Some(expected) = &one.expected {
                         (time::day(&expected.date)) @if expected.passed { " " span.tag.late { (l.t("срок прошёл", "overdue")) } }
                     } }
                 } } } }
             }
         }
-        (further(l, "/requests", &[], &found.next_page_token))
+        (next_page_link(l, "/requests", &[], &found.next_page_token))
     };
     Ok(page::full(&signed, title, content))
 }

@@ -1,19 +1,18 @@
 //! The page of one request to an authority: its contents, its status and the answer in readable form.
 
-use super::{Asked, advice, hidden, is_awaited, money, tag};
+use super::{FragmentQuery, advice, hidden, is_awaited, money, tag};
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     screens::{
-        address,
-        cases::{self, WORKERS},
-        files,
+        cases::{self, CASE_ROLES},
+        files, url_with,
     },
     ui::{
         Language, labels, page,
-        parts::{act, note},
+        parts::{action_form, note},
         time,
     },
-    visit::{Signed, Visit},
+    visit::{SignedIn, Visit},
 };
 use axum::{
     extract::{Path, Query},
@@ -23,30 +22,31 @@ use http::header;
 use maud::{Markup, html};
 use okno_client::v1;
 
-fn wanted(id: &str, number: u32, asked: &Asked) -> v1::GetAnswerRequest {
-    v1::GetAnswerRequest { case_id: id.to_owned(), number, letter: asked.letter, read: None }
+fn answer_request(id: &str, number: u32, query: &FragmentQuery) -> v1::GetAnswerRequest {
+    v1::GetAnswerRequest { case_id: id.to_owned(), number, letter: query.letter, read: None }
 }
 
 pub(super) async fn show(
-    signed: Signed,
+    signed: SignedIn,
     Path((id, number)): Path<(String, u32)>,
-    Query(asked): Query<Asked>,
-) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+    Query(query): Query<FragmentQuery>,
+) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
-    let (case, told) = tokio::try_join!(cases::case(&signed, &id), signed.call(wanted(&id, number, &asked)))?;
+    let (case, response) =
+        tokio::try_join!(cases::case(&signed, &id), signed.call(answer_request(&id, number, &query)))?;
     let (offset, people) = (cases::offset(&signed, &case.office), cases::people(&signed, &case.office).await);
-    let request = told.request.clone().unwrap_or_default();
-    let follow = format!("/cases/{id}/answers/{number}/part?offset={offset}&letter={}", asked.letter);
+    let request = response.request.clone().unwrap_or_default();
+    let follow = format!("/cases/{id}/answers/{number}/part?offset={offset}&letter={}", query.letter);
     let content = html! {
-        h1 { (request.title) @if told.page > 1 { (l.t(", страница ", ", page ")) (told.page) } }
+        h1 { (request.title) @if response.page > 1 { (l.t(", страница ", ", page ")) (response.page) } }
         p.subject { a #back href=(format!("/cases/{id}")) { (l.t("← К делу", "← To the case")) " " (labels::number(&case.number)) } }
         div.columns.case {
-            div #answer data-follow=(follow) { (part(&signed.visit, &id, &told, offset)) }
+            div #answer data-follow=(follow) { (fragment(&signed.visit, &id, &response, offset)) }
             @if !request.letter { section #question.panel {
                 h2 { (l.t("Запрос № ", "Request ")) (number) }
                 dl {
-                    @for row in &told.asked { dt { (row.label) } dd { (row.value) } }
+                    @for row in &response.asked { dt { (row.label) } dd { (row.value) } }
                     dt { (l.t("Отправлен", "Sent")) } dd { (time::moment(request.asked_at.as_ref(), offset)) }
                     @if let Some(by) = &request.by { dt { (l.t("Кем", "By")) } dd { (people.get(&by.id).unwrap_or(&by.id)) } }
                 }
@@ -60,16 +60,16 @@ pub(super) async fn show(
 pub(super) async fn follow(
     visit: Visit,
     Path((id, number)): Path<(String, u32)>,
-    Query(asked): Query<Asked>,
-) -> Shown<Markup> {
-    Ok(part(&visit, &id, &visit.background(wanted(&id, number, &asked)).await?, asked.offset))
+    Query(query): Query<FragmentQuery>,
+) -> PageResult<Markup> {
+    Ok(fragment(&visit, &id, &visit.background(answer_request(&id, number, &query)).await?, query.offset))
 }
 
-fn part(visit: &Visit, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> Markup {
-    let (l, alone_ms) = (visit.l, visit.app.settings.alone_ms());
-    let request = told.request.clone().unwrap_or_default();
+fn fragment(visit: &Visit, id: &str, response: &v1::GetAnswerResponse, offset: i32) -> Markup {
+    let (l, offline_ms) = (visit.l, visit.app.settings.offline_since_ms());
+    let request = response.request.clone().unwrap_or_default();
     let none = v1::AuthorityAnswer::default();
-    let answer = told.answer.as_ref().unwrap_or(&none);
+    let answer = response.answer.as_ref().unwrap_or(&none);
     let summary = if answer.summary.is_empty() { &request.summary } else { &answer.summary };
     let (title, meaning) = match answer.outcome.as_str() {
         "no-data" => (
@@ -80,29 +80,29 @@ fn part(visit: &Visit, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> M
             l.t("Ведомство отказало", "The authority has refused"),
             l.t("Проверьте сведения и отправьте запрос снова; если они верны, покажите причину администратору.", "Check the details and send it again; if they are right, show the reason to an administrator."),
         ),
-        _ => (l.t("Ответ", "Answer"), advice(l, &request, alone_ms)),
+        _ => (l.t("Ответ", "Answer"), advice(l, &request, offline_ms)),
     };
-    let unreadable = request.state == "answered" && told.answer.is_none() && !told.forgotten;
+    let unreadable = request.state == "answered" && response.answer.is_none() && !response.forgotten;
     let again = format!("/cases/{id}/asks/again");
     html! {
         section.panel data-outcome=(answer.outcome) {
-            h2 { (title) " " (tag(l, &request, alone_ms)) }
+            h2 { (title) " " (tag(l, &request, offline_ms)) }
             @if answer.test { (note(l, false, l.t("Ответ из тестовой среды: к делу он не относится.", "It comes from a test environment, and says nothing about the case."))) }
             @if request.state != "refused" && !summary.is_empty() { p #summary { strong { (summary) } } }
             @if !meaning.is_empty() { p #advice { (meaning) } }
-            @if told.forgotten { p { (l.t("Срок хранения сообщений истёк.", "The messages are kept no longer.")) } }
+            @if response.forgotten { p { (l.t("Срок хранения сообщений истёк.", "The messages are kept no longer.")) } }
             @if unreadable { p { (l.t("Ответ не удаётся показать: скачайте его ниже.", "The answer cannot be shown: download it below.")) } }
             @if answer.cut || answer.left_out > 0 { (note(l, false, l.t("Ответ очень велик и показан не весь. Целиком он в исходном сообщении.", "The answer is very large, and not all of it is shown. The message itself has all."))) }
             @if request.ended_at.is_some() { p { small {
                 (time::moment(request.ended_at.as_ref(), offset))
                 @if !answer.signed_by.is_empty() { (l.t(" · подпись проверена: ", " · signature checked: ")) (answer.signed_by) }
             } } }
-            @if !request.letter && !told.forgotten { div.onward.unprinted {
+            @if !request.letter && !response.forgotten { div.onward.unprinted {
                 @if is_awaited(&request) {
-                    (act(&format!("/cases/{id}/asks/give-up"), l.t("Не ждать ответа", "Wait no longer"), "", "small", hidden("number", request.asking)))
+                    (action_form(&format!("/cases/{id}/asks/give-up"), l.t("Не ждать ответа", "Wait no longer"), "", "small", hidden("number", request.asking)))
                 } @else {
-                    @if answer.more { (act(&again, l.t("Следующая страница", "Next page"), "", "", html! { (hidden("number", request.number)) (hidden("next_page", true)) })) }
-                    (act(&again, l.t("Повторить запрос", "Send it again"), "", "small", hidden("number", request.number)))
+                    @if answer.more { (action_form(&again, l.t("Следующая страница", "Next page"), "", "", html! { (hidden("number", request.number)) (hidden("next_page", true)) })) }
+                    (action_form(&again, l.t("Повторить запрос", "Send it again"), "", "small", hidden("number", request.number)))
                     a href=(format!("/cases/{id}/ask/{}/0?like={}", request.kind, request.number)) { (l.t("Изменить и отправить", "Change and send")) }
                 }
             } }
@@ -113,16 +113,16 @@ fn part(visit: &Visit, id: &str, told: &v1::GetAnswerResponse, offset: i32) -> M
             @if !section.title.is_empty() { h2 { (section.title) } }
             dl { @for row in &section.rows { dt { (row.label) } dd { (row.value) } } }
         } }
-        (saved(l, id, &request, &told.files))
+        (downloads(l, id, &request, &response.files))
     }
 }
 
 /// Renders download links for the attachments, followed by the raw messages as sent and received.
-fn saved(l: Language, id: &str, request: &v1::KindExchange, all: &[v1::AnswerFile]) -> Markup {
+fn downloads(l: Language, id: &str, request: &v1::KindExchange, all: &[v1::AnswerFile]) -> Markup {
     let item = |(place, file): (usize, &v1::AnswerFile)| {
         let link = match file.file.as_str() {
             "" => format!("/cases/{id}/answers/{}/files/{place}?letter={}", request.number, request.letter),
-            kept => address(&format!("/files/{kept}"), &[("name", &file.name)]),
+            file_id => url_with(&format!("/files/{file_id}"), &[("name", &file.name)]),
         };
         let name = match file.role.as_str() {
             "received" => l.t("Полученное сообщение", "The message that came"),
@@ -145,13 +145,13 @@ fn saved(l: Language, id: &str, request: &v1::KindExchange, all: &[v1::AnswerFil
 /// Serves a file of an answer as an attachment and never inline, so that external content cannot run as one
 /// of our pages.
 pub(super) async fn file(
-    signed: Signed,
+    signed: SignedIn,
     Path((id, number, place)): Path<(String, u32, usize)>,
-    Query(asked): Query<Asked>,
-) -> Shown {
-    signed.needs(WORKERS)?;
-    let files = signed.call(wanted(&id, number, &asked)).await?.files;
-    let file = files.into_iter().nth(place).ok_or_else(|| Trouble::not_found(signed.l))?;
+    Query(query): Query<FragmentQuery>,
+) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
+    let files = signed.call(answer_request(&id, number, &query)).await?.files;
+    let file = files.into_iter().nth(place).ok_or_else(|| PageError::not_found(signed.l))?;
     let name: String = format!("{number}-{}", file.name).bytes().map(|byte| format!("%{byte:02X}")).collect();
     let headers = [
         (header::CONTENT_TYPE, "application/octet-stream".to_owned()),

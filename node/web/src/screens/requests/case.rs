@@ -1,11 +1,11 @@
 //! The requests section of a case's page: which requests are needed and why, the status of those sent, and
 //! what else can be requested.
 
-use super::{Asked, advice, tag};
+use super::{FragmentQuery, advice, tag};
 use crate::{
-    error::Shown,
+    error::PageResult,
     ui::{Language, parts::request, time},
-    visit::{Signed, Visit},
+    visit::{SignedIn, Visit},
 };
 use axum::extract::{Path, Query};
 use maud::{Markup, html};
@@ -19,7 +19,7 @@ pub struct Requests {
     /// True if the office is offline, so that no electronic request can be sent.
     waits: bool,
     /// The time at which the office went offline, in milliseconds since the Unix epoch.
-    alone_ms: Option<i64>,
+    offline_ms: Option<i64>,
 }
 
 impl Requests {
@@ -31,28 +31,28 @@ impl Requests {
 
 /// Fetches a case's proposed and sent requests. Errors yield empty lists, so that the case is still displayed
 /// on a node of the previous release, which lacks these calls.
-pub async fn load(signed: &Signed, id: &str) -> Requests {
+pub async fn load(signed: &SignedIn, id: &str) -> Requests {
     let (proposed, made) = tokio::join!(
         signed.call(v1::ProposeRequestsRequest { case_id: id.to_owned(), read: None }),
         signed.call(v1::ListKindRequestsRequest { case_id: id.to_owned(), read: None })
     );
-    let waits = proposed.as_ref().is_err_and(|trouble| trouble.waits_for_line());
-    let alone_ms = signed.visit.app.settings.alone_ms();
+    let waits = proposed.as_ref().is_err_and(|error| error.needs_link());
+    let offline_ms = signed.visit.app.settings.offline_since_ms();
     Requests {
         proposed: proposed.unwrap_or_default(),
         made: made.unwrap_or_default().requests,
         waits,
-        alone_ms,
+        offline_ms,
     }
 }
 
 pub(super) async fn follow(
     visit: Visit,
     Path(id): Path<String>,
-    Query(asked): Query<Asked>,
-) -> Shown<Markup> {
+    Query(query): Query<FragmentQuery>,
+) -> PageResult<Markup> {
     let made = visit.background(v1::ListKindRequestsRequest { case_id: id.clone(), read: None }).await?;
-    Ok(list(visit.l, &id, &made.requests, asked.offset, visit.app.settings.alone_ms()))
+    Ok(list(visit.l, &id, &made.requests, query.offset, visit.app.settings.offline_since_ms()))
 }
 
 pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -> Markup {
@@ -105,7 +105,7 @@ pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -
                     (requests.proposed.by_hand.join("; "))
                 } }
             }
-            div #asked data-follow=(format!("/cases/{id}/asks?offset={offset}")) data-then-page[waits] { (list(l, id, &requests.made, offset, requests.alone_ms)) }
+            div #asked data-follow=(format!("/cases/{id}/asks?offset={offset}")) data-then-page[waits] { (list(l, id, &requests.made, offset, requests.offline_ms)) }
             @if !all.is_empty() {
                 details #other-asks.unprinted {
                     summary { (l.t("Другой запрос", "Another request")) }
@@ -121,15 +121,15 @@ pub fn section(l: Language, case: &v1::Case, requests: &Requests, offset: i32) -
 
 /// Summarises in one line the field values that were prefilled from the case.
 fn filled(proposal: &v1::RequestProposal, kind: &v1::DataKind) -> String {
-    let told = kind.fields.iter().filter(|field| !field.fixed).filter_map(|field| {
+    let entries = kind.fields.iter().filter(|field| !field.fixed).filter_map(|field| {
         let value = proposal.values.get(&field.name)?;
         let value = field.choices.iter().find(|one| one.value == *value).map_or(value, |one| &one.label);
         Some(format!("{}: {value}", field.label))
     });
-    told.collect::<Vec<_>>().join(" · ")
+    entries.collect::<Vec<_>>().join(" · ")
 }
 
-fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32, alone_ms: Option<i64>) -> Markup {
+fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32, offline_ms: Option<i64>) -> Markup {
     html! { @if !made.is_empty() {
         table {
             thead { tr { th { "№" } th { (l.t("Запрос", "Request")) } th { (l.t("Ответ", "Answer")) } } }
@@ -143,9 +143,9 @@ fn list(l: Language, id: &str, made: &[v1::KindExchange], offset: i32, alone_ms:
                         @if !about.is_empty() { br; small { (about) } }
                     }
                     td {
-                        (tag(l, one, alone_ms)) " " small { (time::moment(one.ended_at.as_ref().or(one.asked_at.as_ref()), offset)) }
+                        (tag(l, one, offline_ms)) " " small { (time::moment(one.ended_at.as_ref().or(one.asked_at.as_ref()), offset)) }
                         @if one.state != "refused" && !one.summary.is_empty() { p { (one.summary) } }
-                        @if one.state != "sent" || !one.held.is_empty() || alone_ms.is_some() { p { small { (advice(l, one, alone_ms)) } } }
+                        @if one.state != "sent" || !one.held.is_empty() || offline_ms.is_some() { p { small { (advice(l, one, offline_ms)) } } }
                     }
                 }
             } }

@@ -2,13 +2,13 @@
 //! case and validated while the officer types.
 
 use crate::{
-    error::{Shown, Trouble},
-    screens::cases::WORKERS,
+    error::{PageError, PageResult},
+    screens::cases::CASE_ROLES,
     ui::{
         Language, page,
         parts::{Field, choice, field, note, request},
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form,
@@ -21,10 +21,10 @@ use serde::Deserialize;
 use std::collections::BTreeMap;
 
 /// The prefix of a data kind's field names, which separates them from the form's own fields.
-const OWN: &str = "f.";
+const FIELD_PREFIX: &str = "f.";
 
 /// The URL path parameters: the case id, the data kind's code and the applicant's number.
-type Place = Path<(String, String, u32)>;
+type RequestPath = Path<(String, String, u32)>;
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
@@ -34,11 +34,11 @@ pub(super) struct Like {
 }
 
 pub(super) async fn show(
-    signed: Signed,
-    Path((id, code, applicant)): Place,
+    signed: SignedIn,
+    Path((id, code, applicant)): RequestPath,
     Query(Like { like }): Query<Like>,
-) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let all = signed.call(v1::ProposeRequestsRequest { case_id: id.clone(), read: None }).await?.proposals;
     let meant = |one: &v1::RequestProposal| {
@@ -46,7 +46,7 @@ pub(super) async fn show(
             && (applicant == 0 || one.applicant == applicant)
     };
     let proposal = all.into_iter().find(meant).ok_or_else(|| {
-        Trouble::new(
+        PageError::new(
             l,
             l.t("По этому делу такой запрос направить нельзя", "This case cannot make such a request"),
         )
@@ -100,7 +100,7 @@ fn input(
     (value, filled): (&str, bool),
     (action, place, focus): (&str, usize, bool),
 ) -> Markup {
-    let (name, holds) = (format!("{OWN}{}", one.name), one.r#type.as_str());
+    let (name, holds) = (format!("{FIELD_PREFIX}{}", one.name), one.r#type.as_str());
     let grouped = kind.one_of.contains(&one.name);
     let label = match (one.required, grouped) {
         (false, false) => format!("{} {}", one.label, l.t("(необязательно)", "(optional)")),
@@ -117,8 +117,8 @@ fn input(
         _ => "",
     };
     let hint = if one.hint.is_empty() { usual } else { &one.hint };
-    let (check, told) = (format!("{action}/check"), format!("checked-{place}"));
-    let selector = format!("#{told}");
+    let (check, result_id) = (format!("{action}/check"), format!("checked-{place}"));
+    let selector = format!("#{result_id}");
     // Dates are validated against the other fields, so only when the form is submitted.
     let checked = !matches!(holds, "text" | "day");
     html! { div data-holds=(holds) {
@@ -134,18 +134,23 @@ fn input(
                 find: checked.then_some((&check, &selector)),
                 ..Field::default()
             }))
-            @if checked { p.checked id=(told) aria-live="polite" {} }
+            @if checked { p.checked id=(result_id) aria-live="polite" {} }
         }
     } }
 }
 
 fn typed(kind: String, applicant: u32, fields: &BTreeMap<String, String>) -> v1::KindRequest {
-    let values =
-        fields.iter().filter_map(|(name, value)| Some((name.strip_prefix(OWN)?.to_owned(), value.clone())));
+    let values = fields
+        .iter()
+        .filter_map(|(name, value)| Some((name.strip_prefix(FIELD_PREFIX)?.to_owned(), value.clone())));
     v1::KindRequest { kind, applicant, values: values.collect(), ..Default::default() }
 }
 
-async fn faults(signed: &Signed, id: &str, request: &v1::KindRequest) -> Shown<BTreeMap<String, String>> {
+async fn faults(
+    signed: &SignedIn,
+    id: &str,
+    request: &v1::KindRequest,
+) -> PageResult<BTreeMap<String, String>> {
     let request =
         v1::CheckRequestRequest { case_id: id.to_owned(), request: Some(request.clone()), read: None };
     Ok(signed.call(request).await?.faults)
@@ -153,11 +158,11 @@ async fn faults(signed: &Signed, id: &str, request: &v1::KindRequest) -> Shown<B
 
 /// Renders the validation result displayed below the field that is being typed.
 pub(super) async fn check(
-    signed: Signed,
-    Path((id, kind, applicant)): Place,
+    signed: SignedIn,
+    Path((id, kind, applicant)): RequestPath,
     Query(fields): Query<BTreeMap<String, String>>,
-) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let request = typed(kind, applicant, &fields);
     let Some((name, _)) = request.values.iter().find(|(_, value)| !value.trim().is_empty()) else {
         return Ok(html! {});
@@ -169,23 +174,23 @@ pub(super) async fn check(
 }
 
 pub(super) async fn send(
-    signed: Signed,
-    Path((id, kind, applicant)): Place,
+    signed: SignedIn,
+    Path((id, kind, applicant)): RequestPath,
     Form(fields): Form<BTreeMap<String, String>>,
-) -> Shown {
-    signed.needs(WORKERS)?;
+) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let request = typed(kind, applicant, &fields);
     let faults = faults(&signed, &id, &request).await?;
     // If a fault concerns a field that cannot be edited, send the request anyway and let the cluster's
     // refusal report it.
     if !faults.is_empty() && faults.keys().all(|name| request.values.contains_key(name)) {
-        let trouble = Trouble::new(
+        let error = PageError::new(
             signed.l,
             signed.l.t("Запрос не отправлен: исправьте отмеченное", "It was not sent: mend what is marked"),
         );
         return Err(faults
             .into_iter()
-            .fold(trouble, |trouble, (name, fault)| trouble.at(&format!("{OWN}{name}"), fault)));
+            .fold(error, |error, (name, fault)| error.with_field(&format!("{FIELD_PREFIX}{name}"), fault)));
     }
     if fields.contains_key("signed") {
         return Ok(super::signed::show(&signed, &id, request).await?.into_response());

@@ -14,13 +14,13 @@ mod signed;
 
 pub use case::{Requests, load, section};
 
-use super::cases::WORKERS;
+use super::cases::CASE_ROLES;
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     server::App,
     ui::{Language, time},
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Form, Router,
@@ -40,7 +40,7 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/cases/{id}/asks/give-up", post(give_up))
         .route("/cases/{id}/ask/{kind}/{applicant}", get(form::show).post(form::send))
         .route("/cases/{id}/ask/{kind}/{applicant}/check", get(form::check))
-        .route("/files/asks/{id}/{kind}/{applicant}", super::files::receives(signed::send))
+        .route("/files/asks/{id}/{kind}/{applicant}", super::files::upload_route(signed::send))
         .route("/cases/{id}/answers/{number}", get(answer::show))
         .route("/cases/{id}/answers/{number}/part", get(answer::follow))
         .route("/cases/{id}/answers/{number}/files/{place}", get(answer::file))
@@ -50,7 +50,7 @@ pub fn routes() -> Router<Arc<App>> {
 /// The query parameters that a page passes to its self-refreshing fragments.
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Asked {
+struct FragmentQuery {
     /// The office's UTC offset, in minutes.
     offset: i32,
     /// True if the number in the path identifies an inbound message rather than a request.
@@ -60,28 +60,28 @@ struct Asked {
 /// Sends requests. It redirects to the request's own page, where the answer will appear, or to the case's
 /// page if there are several.
 async fn send(
-    signed: &Signed,
+    signed: &SignedIn,
     id: &str,
     form: &str,
     requests: Vec<v1::KindRequest>,
     sequential: bool,
-) -> Shown {
+) -> PageResult {
     let request =
         v1::AskKindsRequest { meta: forms::meta(form, 0), case_id: id.to_owned(), requests, sequential };
     let to = match signed.call(request).await?.requests.as_slice() {
         // A request's page displays its message, which an offline office does not have.
-        [number] if !signed.visit.is_alone() => format!("/cases/{id}/answers/{number}"),
+        [number] if !signed.visit.is_offline() => format!("/cases/{id}/answers/{number}"),
         _ => format!("/cases/{id}#asks"),
     };
     Ok(Redirect::to(&to).into_response())
 }
 
 async fn send_needed(
-    signed: Signed,
+    signed: SignedIn,
     Path(id): Path<String>,
     Form(fields): Form<Vec<(String, String)>>,
-) -> Shown {
-    signed.needs(WORKERS)?;
+) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let all = |name: &'static str| {
         fields.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
     };
@@ -96,7 +96,7 @@ async fn send_needed(
         })
         .collect();
     if requests.is_empty() {
-        return Err(Trouble::new(signed.l, signed.l.t("Отметьте, что запросить", "Tick what to ask for")));
+        return Err(PageError::new(signed.l, signed.l.t("Отметьте, что запросить", "Tick what to ask for")));
     }
     let (form, sequential) = (all("request").next().unwrap_or_default(), all("in_order").next().is_some());
     send(&signed, &id, form, requests, sequential).await
@@ -104,22 +104,30 @@ async fn send_needed(
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Earlier {
+struct EarlierRequestForm {
     request: String,
     /// The number of the request to repeat or, when giving up, of the group of requests that it belongs to.
     number: u32,
     next_page: bool,
 }
 
-async fn again(signed: Signed, Path(id): Path<String>, Form(earlier): Form<Earlier>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn again(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(earlier): Form<EarlierRequestForm>,
+) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let request =
         v1::KindRequest { again: earlier.number, next_page: earlier.next_page, ..Default::default() };
     send(&signed, &id, &earlier.request, vec![request], false).await
 }
 
-async fn give_up(signed: Signed, Path(id): Path<String>, Form(earlier): Form<Earlier>) -> Shown {
-    signed.needs(WORKERS)?;
+async fn give_up(
+    signed: SignedIn,
+    Path(id): Path<String>,
+    Form(earlier): Form<EarlierRequestForm>,
+) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let meta = forms::meta(&earlier.request, 0);
     signed.call(v1::GiveUpAskRequest { meta, case_id: id.clone(), asking: earlier.number }).await?;
     Ok(Redirect::to(&format!("/cases/{id}#asks")).into_response())
@@ -129,16 +137,16 @@ fn is_awaited(request: &v1::KindExchange) -> bool {
     matches!(request.state.as_str(), "planned" | "sent")
 }
 
-/// Returns true if a request was made after the office went offline at `alone_ms`, so that it is still only
+/// Returns true if a request was made after the office went offline at `offline_ms`, so that it is still only
 /// in the office's journal.
-fn has_not_left(request: &v1::KindExchange, alone_ms: Option<i64>) -> bool {
-    request.state == "sent" && alone_ms.is_some() && time::millis(request.asked_at.as_ref()) >= alone_ms
+fn is_unsynced(request: &v1::KindExchange, offline_ms: Option<i64>) -> bool {
+    request.state == "sent" && offline_ms.is_some() && time::millis(request.asked_at.as_ref()) >= offline_ms
 }
 
 /// Renders a badge with a request's status.
-fn tag(l: Language, request: &v1::KindExchange, alone_ms: Option<i64>) -> Markup {
-    let (class, words) = match request.state.as_str() {
-        _ if has_not_left(request, alone_ms) => ("soon", l.t("ждёт связи", "waits for the line")),
+fn tag(l: Language, request: &v1::KindExchange, offline_ms: Option<i64>) -> Markup {
+    let (class, label) = match request.state.as_str() {
+        _ if is_unsynced(request, offline_ms) => ("soon", l.t("ждёт связи", "waits for the line")),
         "planned" => ("soon", l.t("в очереди", "in line")),
         "sent" => ("soon", l.t("ждём ответа", "awaited")),
         "answered" if request.letter => ("", l.t("поступило", "has come")),
@@ -148,18 +156,18 @@ fn tag(l: Language, request: &v1::KindExchange, alone_ms: Option<i64>) -> Markup
         "rejected" => ("late", l.t("отклонён", "rejected")),
         _ => ("late", l.t("не отправлен", "not sent")),
     };
-    html! { span class=(format!("tag {class}")) data-request-state=(request.state) data-awaited[is_awaited(request)] { (words) } }
+    html! { span class=(format!("tag {class}")) data-request-state=(request.state) data-awaited[is_awaited(request)] { (label) } }
 }
 
 /// Explains a request's status to the officer and says what to do. It is empty for an answered request.
-/// `alone_ms` is the time at which the office went offline, if it did.
-fn advice(l: Language, request: &v1::KindExchange, alone_ms: Option<i64>) -> &'static str {
+/// `offline_ms` is the time at which the office went offline, if it did.
+fn advice(l: Language, request: &v1::KindExchange, offline_ms: Option<i64>) -> &'static str {
     match (request.state.as_str(), request.held.as_str(), request.summary.as_str()) {
-        _ if has_not_left(request, alone_ms) => l.t(
+        _ if is_unsynced(request, offline_ms) => l.t(
             "Запрос записан и уйдёт, когда появится связь; повторять его не нужно.",
             "The request is recorded, and leaves when the line is back: do not repeat it.",
         ),
-        ("sent", ..) if alone_ms.is_some() => {
+        ("sent", ..) if offline_ms.is_some() => {
             l.t("Ответ будет виден, когда появится связь.", "The answer is seen when the line is back.")
         }
         ("planned", ..) => l.t("Уйдёт, когда придёт ответ на предыдущий запрос.", "It leaves when the one before is answered."),

@@ -3,11 +3,11 @@
 
 use super::hidden;
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
-    screens::{cases::WORKERS, prints},
-    ui::{Language, parts::act, time},
-    visit::Signed,
+    screens::{cases::CASE_ROLES, prints},
+    ui::{Language, parts::action_form, time},
+    visit::SignedIn,
 };
 use axum::{
     Form,
@@ -78,7 +78,7 @@ pub(super) fn charges(l: Language, print: &str, charges: &[v1::StateCharge], pri
                 (fact(l.t("Квитирование", "Reconciliation"), reconciled(l, one.reconciled)))
             }
             @if printable && one.standing == "due" && one.payee.as_ref().is_some_and(|payee| !payee.account.is_empty()) {
-                (act(print, l.t("Платёжный документ", "Payment document"), "", "second", hidden("uin", &one.uin)))
+                (action_form(print, l.t("Платёжный документ", "Payment document"), "", "second", hidden("uin", &one.uin)))
             }
         } }
     } } }
@@ -104,24 +104,24 @@ pub(super) fn payments(l: Language, payments: &[v1::StatePayment]) -> Markup {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-pub(super) struct Wanted {
+pub(super) struct PaymentForm {
     request: String,
     uin: String,
 }
 
 pub(super) async fn print(
-    signed: Signed,
+    signed: SignedIn,
     Path((id, number)): Path<(String, u32)>,
-    Form(wanted): Form<Wanted>,
-) -> Shown {
-    signed.needs(WORKERS)?;
+    Form(form): Form<PaymentForm>,
+) -> PageResult {
+    signed.require_role(CASE_ROLES)?;
     let back = format!("/cases/{id}/answers/{number}");
     let request = v1::PrintPaymentDocumentRequest {
-        meta: forms::meta(&wanted.request, 0),
+        meta: forms::meta(&form.request, 0),
         case_id: id,
         number,
-        uin: wanted.uin,
+        uin: form.uin,
     };
     let print = signed.call(request).await?.print.unwrap_or_default();
-    Ok(Redirect::to(&prints::printing(print.file.as_ref(), &back)).into_response())
+    Ok(Redirect::to(&prints::print_url(print.file.as_ref(), &back)).into_response())
 }

@@ -2,11 +2,11 @@
 //! displayed, signed and sent together with the signature.
 
 use crate::{
-    error::Shown,
+    error::PageResult,
     forms,
-    screens::{cases::WORKERS, files::Brought, signing},
+    screens::{cases::CASE_ROLES, files::UploadForm, signing},
     ui::page,
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     extract::Path,
@@ -17,13 +17,13 @@ use okno_client::v1;
 
 /// Renders the signing page for a request. The field values are passed in the form rather than the URL,
 /// because they contain personal data.
-pub(super) async fn show(signed: &Signed, id: &str, request: v1::KindRequest) -> Shown<Markup> {
+pub(super) async fn show(signed: &SignedIn, id: &str, request: v1::KindRequest) -> PageResult<Markup> {
     let l = signed.l;
     let action = format!("/files/asks/{id}/{}/{}", request.kind, request.applicant);
     let values = html! { input type="hidden" name="values" value=(serde_urlencoded::to_string(&request.values).unwrap_or_default()); };
-    let asked =
+    let query =
         v1::GetStatementRequest { case_id: id.to_owned(), unsent: Some(request), ..Default::default() };
-    let stated = signed.call(asked).await?;
+    let stated = signed.call(query).await?;
     let content = html! {
         p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу, не отправляя", "To the case, without sending")) } }
         h1 { (stated.title) }
@@ -33,8 +33,11 @@ pub(super) async fn show(signed: &Signed, id: &str, request: v1::KindRequest) ->
     Ok(page::full(signed, &stated.title, content))
 }
 
-pub(super) async fn send(Path((id, kind, applicant)): Path<(String, String, u32)>, form: Brought) -> Shown {
-    form.signed.needs(WORKERS)?;
+pub(super) async fn send(
+    Path((id, kind, applicant)): Path<(String, String, u32)>,
+    form: UploadForm,
+) -> PageResult {
+    form.signed.require_role(CASE_ROLES)?;
     // Values other than the signed ones would produce a different text, which the cluster refuses.
     let values = serde_urlencoded::from_str(form.text("values")).unwrap_or_default();
     let request = v1::AskSignedRequest {
@@ -42,7 +45,7 @@ pub(super) async fn send(Path((id, kind, applicant)): Path<(String, String, u32)
         case_id: id.clone(),
         request: Some(v1::KindRequest { kind, applicant, values, ..Default::default() }),
         signs: form.text("signs").to_owned(),
-        signature: Some(signing::brought(&form)?),
+        signature: Some(signing::uploaded_signature(&form)?),
     };
     let number = form.signed.call(request).await?.request;
     Ok(Redirect::to(&format!("/cases/{id}/answers/{number}")).into_response())

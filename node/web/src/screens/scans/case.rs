@@ -6,21 +6,20 @@ use super::{
     view::{self, Editor},
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     forms,
     screens::{
-        address,
-        cases::{self, WORKERS, catalogue::Catalogue, documents::taken},
-        files::{self, Brought, SCANS, named},
-        signing,
+        cases::{self, CASE_ROLES, catalogue::Catalogue, documents::accepts_documents},
+        files::{self, SCANS, UploadForm, named},
+        signing, url_with,
     },
     server::App,
     ui::{
         Language, labels, page,
-        parts::{act, note, request},
+        parts::{action_form, note, request},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use axum::{
     Router,
@@ -44,17 +43,17 @@ const TRIES_MAX: usize = 5;
 pub fn routes() -> Router<Arc<App>> {
     Router::new()
         .route("/cases/{id}/scans/{document}", get(show))
-        .route("/files/cases/{id}/{document}", files::receives(change))
+        .route("/files/cases/{id}/{document}", files::upload_route(change))
         .route("/files/cases/{id}/{document}/compose", post(compose))
-        .route("/files/cases/{id}/{document}/certify", files::receives(certify))
-        .route("/files/cases/{id}/result", files::receives(result))
+        .route("/files/cases/{id}/{document}/certify", files::upload_route(certify))
+        .route("/files/cases/{id}/result", files::upload_route(result))
 }
 
-pub async fn of(signed: &Signed, case: &str) -> Shown<Vec<Scan>> {
+pub async fn of(signed: &SignedIn, case: &str) -> PageResult<Vec<Scan>> {
     Ok(signed.call(v1::ListScansRequest { case_id: case.to_owned(), ..Default::default() }).await?.scans)
 }
 
-async fn one(signed: &Signed, case: &str, document: u32) -> Shown<Scan> {
+async fn one(signed: &SignedIn, case: &str, document: u32) -> PageResult<Scan> {
     let found = of(signed, case).await?.into_iter().find(|scan| scan.document == document);
     Ok(found.unwrap_or_else(|| Scan { document, ..Default::default() }))
 }
@@ -79,10 +78,10 @@ pub fn cell(l: Language, case: &v1::Case, scans: &[Scan], document: u32, name: &
     html! {
         td.scan id=(id) data-uploaded {
             @if let Some(scan) = scans.iter().find(|scan| scan.document == document) {
-                (view::glance(l, scan, &path(&case.case_id, document)))
+                (view::thumbnails(l, scan, &path(&case.case_id, document)))
                 @if is_certified(scan) { small { (l.t("соответствует бумаге", "matches the paper")) } " " }
-                (view::standing(l, scan))
-            } @else if taken(case.state()) {
+                (view::signature_status(l, scan))
+            } @else if accepts_documents(case.state()) {
                 form.unprinted method="post" action=(action(&case.case_id, document)) enctype="multipart/form-data" data-at-once {
                     (files::button("add", &format!("add-{id}"), l.t("Скан", "Scan"), name, SCANS, None))
                 }
@@ -94,7 +93,7 @@ pub fn cell(l: Language, case: &v1::Case, scans: &[Scan], document: u32, name: &
 /// Renders the form that attaches the files which the authority sends after acceptance.
 pub fn result_form(l: Language, case: &v1::Case) -> Markup {
     html! {
-        @if taken(case.state()) && case.state() != CaseState::Draft {
+        @if accepts_documents(case.state()) && case.state() != CaseState::Draft {
             details #result-file.unprinted {
                 summary { (l.t("Приложить файл результата", "Attach the result's file")) }
                 form method="post" action=(format!("/files/cases/{}/result", case.case_id)) enctype="multipart/form-data" {
@@ -109,27 +108,27 @@ pub fn result_form(l: Language, case: &v1::Case) -> Markup {
 
 #[derive(Debug, Deserialize, Default)]
 #[serde(default)]
-struct Asked {
+struct ScanQuery {
     at: String,
     /// Non-empty if the reception failed to attach its scan to the case.
     lost: String,
 }
 
 async fn show(
-    signed: Signed,
+    signed: SignedIn,
     Path((id, number)): Path<(String, u32)>,
-    Query(asked): Query<Asked>,
-) -> Shown<Markup> {
-    signed.needs(WORKERS)?;
+    Query(query): Query<ScanQuery>,
+) -> PageResult<Markup> {
+    signed.require_role(CASE_ROLES)?;
     let l = signed.l;
     let (case, scan, catalogue) =
         tokio::try_join!(cases::case(&signed, &id), one(&signed, &id, number), Catalogue::load(&signed))?;
     let document =
-        case.documents.iter().find(|one| one.number == number).ok_or_else(|| Trouble::not_found(l))?;
+        case.documents.iter().find(|one| one.number == number).ok_or_else(|| PageError::not_found(l))?;
     let title =
         format!("{}: {}", l.t("Скан", "Scan"), cases::documents::name(l, &case, &catalogue, document));
-    let (action, signs) = (action(&id, number), taken(case.state()));
-    let editor = Editor { l, scan: &scan, action: &action, open: signs && !scan.fixed, signs, at: &asked.at };
+    let (action, signs) = (action(&id, number), accepts_documents(case.state()));
+    let editor = Editor { l, scan: &scan, action: &action, open: signs && !scan.fixed, signs, at: &query.at };
     let certifier = match scan.certified.as_ref().and_then(|certified| certified.by.as_ref()) {
         Some(by) => {
             cases::people(&signed, &case.office).await.remove(&by.id).unwrap_or_else(|| by.id.clone())
@@ -139,7 +138,7 @@ async fn show(
     let content = html! {
         p { a href=(format!("/cases/{id}")) { "← " (l.t("К делу", "To the case")) " " (labels::number(&case.number)) } }
         h1 { (title) }
-        @if !asked.lost.is_empty() && case.state() == CaseState::Draft {
+        @if !query.lost.is_empty() && case.state() == CaseState::Draft {
             (note(l, false, l.t("Скан из приёма не удалось приложить: он слишком велик или загружен больше недели назад. Дело открыто, но ещё не принято. Загрузите скан заново и примите документы на странице дела.", "The reception's scan could not be attached: it is too large, or was uploaded more than a week ago. The case is opened and not accepted yet. Upload the scan again and accept the case on its page.")))
         }
         @if scan.fixed { p { (l.t("Дело пошло дальше с этим сканом: его страницы больше не меняются.", "The case has gone on with this scan: its pages change no more.")) } }
@@ -153,7 +152,7 @@ async fn show(
                     (view::signature(l, certified))
                 }
             }
-            (whole(l, &scan, &action, signs, asked.at == WHOLE))
+            (whole(l, &scan, &action, signs, query.at == WHOLE))
         }
         p { a.button.second href=(format!("/cases/{id}")) { (l.t("Готово: к делу", "Done: to the case")) } }
     };
@@ -173,13 +172,13 @@ fn whole(l: Language, scan: &Scan, action: &str, signs: bool, focus: bool) -> Ma
             p { (l.t("Сначала добавьте страницы.", "Add pages first.")) }
         } @else {
             p { (l.t("Подписывают один файл. Когда страницы стоят как надо, соберите их.", "One file is signed. Put the pages together when they stand as they should.")) }
-            (act(&format!("{action}/compose"), l.t("Собрать в один PDF", "Make one PDF"), "", "", html! {}))
+            (action_form(&format!("{action}/compose"), l.t("Собрать в один PDF", "Make one PDF"), "", "", html! {}))
         }
     }
 }
 
 /// Changes a case's scan from `before` to `after`. It is idempotent.
-pub async fn store(signed: &Signed, case: &str, before: &Scan, after: &Scan) -> Shown<()> {
+pub async fn store(signed: &SignedIn, case: &str, before: &Scan, after: &Scan) -> PageResult<()> {
     let document = before.document;
     let only = |these: &Scan, those: &Scan| -> Vec<v1::FileRef> {
         these
@@ -209,7 +208,7 @@ pub async fn store(signed: &Signed, case: &str, before: &Scan, after: &Scan) -> 
     Ok(())
 }
 
-async fn edit(signed: &Signed, case: &str, document: u32, edit: &Edit) -> Shown<()> {
+async fn edit(signed: &SignedIn, case: &str, document: u32, edit: &Edit) -> PageResult<()> {
     let mut tries = 0;
     loop {
         let before = one(signed, case, document).await?;
@@ -217,41 +216,41 @@ async fn edit(signed: &Signed, case: &str, document: u32, edit: &Edit) -> Shown<
         edit.apply(signed.l, &mut after)?;
         tries += 1;
         match store(signed, case, &before, &after).await {
-            Err(trouble) if trouble.is("SCAN_CHANGED") && tries < TRIES_MAX => {}
+            Err(error) if error.is("SCAN_CHANGED") && tries < TRIES_MAX => {}
             done => return done,
         }
     }
 }
 
 fn back(case: &str, document: u32, at: &str) -> Response {
-    Redirect::to(&address(&path(case, document), &[("at", at)])).into_response()
+    Redirect::to(&url_with(&path(case, document), &[("at", at)])).into_response()
 }
 
-async fn change(Path((id, document)): Path<(String, u32)>, form: Brought) -> Shown {
+async fn change(Path((id, document)): Path<(String, u32)>, form: UploadForm) -> PageResult {
     let change = Edit::of(&form)?;
     edit(&form.signed, &id, document, &change).await?;
     Ok(back(&id, document, &change.button(&form)))
 }
 
-async fn compose(signed: Signed, Path((id, document)): Path<(String, u32)>) -> Shown {
+async fn compose(signed: SignedIn, Path((id, document)): Path<(String, u32)>) -> PageResult {
     let l = signed.l;
     signed.call(v1::ComposeScanRequest { meta: None, case_id: id.clone(), document }).await.map_err(
-        |trouble| {
+        |error| {
             // This node is still composing the file. A 503 would make the browser start again on another
             // node.
             let russian = "Документ ещё собирается. Нажмите кнопку снова через минуту.";
-            let later = Trouble::new(
+            let later = PageError::new(
                 l,
                 l.t(russian, "The document is still being made. Press the button again in a minute."),
             );
-            if trouble.status == StatusCode::SERVICE_UNAVAILABLE { later } else { trouble }
+            if error.status == StatusCode::SERVICE_UNAVAILABLE { later } else { error }
         },
     )?;
     Ok(back(&id, document, WHOLE))
 }
 
-async fn certify(Path((id, document)): Path<(String, u32)>, form: Brought) -> Shown {
-    let signature = signing::brought(&form)?;
+async fn certify(Path((id, document)): Path<(String, u32)>, form: UploadForm) -> PageResult {
+    let signature = signing::uploaded_signature(&form)?;
     let request = v1::CertifyScanRequest {
         meta: forms::meta(form.text("request"), 0),
         case_id: id.clone(),
@@ -263,10 +262,10 @@ async fn certify(Path((id, document)): Path<(String, u32)>, form: Brought) -> Sh
     Ok(back(&id, document, WHOLE))
 }
 
-async fn result(Path(id): Path<String>, form: Brought) -> Shown {
+async fn result(Path(id): Path<String>, form: UploadForm) -> PageResult {
     let (l, files) = (form.signed.l, form.files("result"));
     if files.is_empty() {
-        return Err(Trouble::new(l, "").at("result", l.t("Выберите файл", "Choose a file")));
+        return Err(PageError::new(l, "").with_field("result", l.t("Выберите файл", "Choose a file")));
     }
     // Apply the edit to an empty scan first, so that a refusal does not leave an empty document in the case.
     let (add, mut scan) = (Edit::Add(files), Scan::default());

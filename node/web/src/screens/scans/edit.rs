@@ -1,8 +1,8 @@
 //! The edits that a form can make to a scan, shared by cases and receptions.
 
 use crate::{
-    error::{Shown, Trouble},
-    screens::files::{Brought, SIGNATURE},
+    error::{PageError, PageResult},
+    screens::files::{SIGNATURE, UploadForm},
     ui::Language,
 };
 use okno_client::v1::{self, FileRef, Scan, ScanPage};
@@ -21,7 +21,7 @@ pub enum Edit {
     Before(String, String),
     After(String, String),
     Remove(String),
-    Again(String, Vec<FileRef>),
+    Rescan(String, Vec<FileRef>),
     /// Removes a file and its pages.
     Drop(String),
     Sign(String, Vec<FileRef>),
@@ -37,7 +37,7 @@ fn pages_of(file: &FileRef) -> impl Iterator<Item = ScanPage> {
 }
 
 impl Edit {
-    pub fn of(form: &Brought) -> Shown<Self> {
+    pub fn of(form: &UploadForm) -> PageResult<Self> {
         let (l, page, file) = (form.signed.l, form.text("page").to_owned(), form.text("file").to_owned());
         let (verb, rest) = form.text("do").split_once(':').unwrap_or((form.text("do"), ""));
         Ok(match (verb, form.files("add"), form.files("again"), form.files("signature")) {
@@ -49,14 +49,14 @@ impl Edit {
             ("remove", ..) => Self::Remove(page),
             ("drop", ..) => Self::Drop(file),
             (_, files, _, _) if !files.is_empty() => Self::Add(files),
-            (_, _, files, _) if !files.is_empty() => Self::Again(page, files),
+            (_, _, files, _) if !files.is_empty() => Self::Rescan(page, files),
             (_, _, _, files) if !files.is_empty() => Self::Sign(file, files),
-            _ => return Err(Trouble::new(l, l.t("Выберите файл", "Choose a file"))),
+            _ => return Err(PageError::new(l, l.t("Выберите файл", "Choose a file"))),
         })
     }
 
     /// Returns the id of the pressed button, which should regain the focus, or an empty string.
-    pub fn button(&self, form: &Brought) -> String {
+    pub fn button(&self, form: &UploadForm) -> String {
         match self {
             Self::Turn(page, _) | Self::Before(page, _) | Self::After(page, _) => {
                 let verb = form.text("do");
@@ -70,12 +70,12 @@ impl Edit {
 
     /// Applies the edit to a scan. An edit of a page that no longer exists is ignored, because the form was
     /// submitted twice or a colleague was faster.
-    pub fn apply(&self, l: Language, scan: &mut Scan) -> Shown<()> {
+    pub fn apply(&self, l: Language, scan: &mut Scan) -> PageResult<()> {
         let place = |scan: &Scan, name: &str| scan.pages.iter().position(|page| key(page) == name);
         match self {
             Self::Add(files) => {
                 for file in files.iter().filter(|file| file.media_type != SIGNATURE) {
-                    if take(scan, file) {
+                    if add_file(scan, file) {
                         scan.pages.extend(pages_of(file));
                     }
                 }
@@ -103,19 +103,20 @@ impl Edit {
                     scan.pages.remove(at);
                 }
             }
-            Self::Again(page, files) => {
+            Self::Rescan(page, files) => {
                 if let Some(file) = files.iter().find(|file| file.pages == 0) {
-                    let words = l.t("в этом файле нет страниц", "this file has no pages");
-                    return Err(Trouble::new(l, format!("{}: {words}", file.name)));
+                    let message = l.t("в этом файле нет страниц", "this file has no pages");
+                    return Err(PageError::new(l, format!("{}: {message}", file.name)));
                 }
-                let new: Vec<_> = files.iter().filter(|file| take(scan, file)).flat_map(pages_of).collect();
+                let new: Vec<_> =
+                    files.iter().filter(|file| add_file(scan, file)).flat_map(pages_of).collect();
                 // If the page to replace is gone, append the new pages rather than lose the scan.
                 let end = scan.pages.len();
                 match place(scan, page) {
                     Some(_) if new.is_empty() => {
-                        let words =
+                        let message =
                             l.t("Этот файл уже есть в документе", "The document has this file already");
-                        return Err(Trouble::new(l, words));
+                        return Err(PageError::new(l, message));
                     }
                     Some(at) => drop(scan.pages.splice(at..=at, new)),
                     None => drop(scan.pages.splice(end.., new)),
@@ -133,7 +134,10 @@ impl Edit {
             .retain(|signature| files.iter().chain(whole.iter()).any(|file| file.id == signature.signs));
         if files.len() > FILES_MAX || signatures.len() > SIGNATURES_MAX {
             let russian = "В одном документе может быть не больше 100 файлов и 32 подписей";
-            return Err(Trouble::new(l, l.t(russian, "A document has at most 100 files and 32 signatures")));
+            return Err(PageError::new(
+                l,
+                l.t(russian, "A document has at most 100 files and 32 signatures"),
+            ));
         }
         Ok(())
     }
@@ -144,7 +148,7 @@ pub const LEFT: &str = ":left";
 
 /// Adds a file to a scan unless it is already there, and returns true if it was added. Scanners and people
 /// often send a file twice.
-fn take(scan: &mut Scan, file: &FileRef) -> bool {
+fn add_file(scan: &mut Scan, file: &FileRef) -> bool {
     let new = scan.files.iter().all(|known| known.id != file.id);
     if new {
         scan.files.push(file.clone());
@@ -154,7 +158,7 @@ fn take(scan: &mut Scan, file: &FileRef) -> bool {
 
 /// Returns the id of the file that a signature belongs to. Signing tools name the signature of `scan.pdf`
 /// either `scan.pdf.sig` or `scan.sig`.
-fn signed_by(l: Language, scan: &Scan, signature: &FileRef) -> Shown<String> {
+fn signed_by(l: Language, scan: &Scan, signature: &FileRef) -> PageResult<String> {
     let stem = |name: &str| name.rsplit_once('.').map_or(name, |(stem, _)| stem).to_lowercase();
     let (name, all) = (stem(&signature.name), || scan.files.iter().chain(&scan.whole));
     let named = all()
@@ -164,19 +168,20 @@ fn signed_by(l: Language, scan: &Scan, signature: &FileRef) -> Shown<String> {
         (Some(file), _) | (None, [file]) => Ok(file.id.clone()),
         _ => {
             let russian = "неясно, к какому файлу эта подпись. Нажмите «Приложить подпись» рядом с ним.";
-            let words = l.t(russian, "which file does it sign? Press “Attach a signature” beside that one.");
-            Err(Trouble::new(l, format!("{}: {words}", signature.name)))
+            let message =
+                l.t(russian, "which file does it sign? Press “Attach a signature” beside that one.");
+            Err(PageError::new(l, format!("{}: {message}", signature.name)))
         }
     }
 }
 
-fn sign(l: Language, scan: &mut Scan, signs: &str, file: &FileRef) -> Shown<()> {
+fn sign(l: Language, scan: &mut Scan, signs: &str, file: &FileRef) -> PageResult<()> {
     if file.media_type != SIGNATURE {
-        let words = l.t("это не файл подписи (.sig, .p7s)", "this is no signature (.sig, .p7s)");
-        return Err(Trouble::new(l, format!("{}: {words}", file.name)));
+        let message = l.t("это не файл подписи (.sig, .p7s)", "this is no signature (.sig, .p7s)");
+        return Err(PageError::new(l, format!("{}: {message}", file.name)));
     }
     if scan.files.iter().chain(&scan.whole).all(|known| known.id != signs) {
-        return Err(Trouble::new(
+        return Err(PageError::new(
             l,
             l.t("Подписанного файла в документе уже нет", "The signed file is gone"),
         ));

@@ -6,13 +6,13 @@ use crate::{
         files::{self, SCANS, SIGNATURES},
         signing,
     },
-    ui::{Language, counted, parts::nothing},
+    ui::{Language, counted, parts::empty_message},
 };
 use maud::{Markup, html};
 use okno_client::v1::{FileRef, Scan, ScanSignature, SignatureCheck};
 
 /// The maximum number of page thumbnails beside a document in a list.
-const GLANCE_MAX: usize = 4;
+const THUMBNAILS_MAX: usize = 4;
 
 pub struct Editor<'a> {
     pub l: Language,
@@ -40,11 +40,11 @@ pub fn extent(l: Language, scan: &Scan) -> String {
 }
 
 /// Renders thumbnails of the first pages as a link to the whole scan.
-pub fn glance(l: Language, scan: &Scan, address: &str) -> Markup {
+pub fn thumbnails(l: Language, scan: &Scan, address: &str) -> Markup {
     html! {
         a.glance href=(address) {
-            span { @for page in scan.pages.iter().take(GLANCE_MAX) {
-                img src=(files::picture(&page.file, page.page, page.turn, false)) alt="" loading="lazy";
+            span { @for page in scan.pages.iter().take(THUMBNAILS_MAX) {
+                img src=(files::page_image_url(&page.file, page.page, page.turn, false)) alt="" loading="lazy";
             } }
             (extent(l, scan))
         }
@@ -52,7 +52,7 @@ pub fn glance(l: Language, scan: &Scan, address: &str) -> Markup {
 }
 
 /// Renders a badge with the worst check result among a scan's signatures, or nothing if it has none.
-pub fn standing(l: Language, scan: &Scan) -> Markup {
+pub fn signature_status(l: Language, scan: &Scan) -> Markup {
     let has = |check: &SignatureCheck| {
         scan.signatures.iter().chain(&scan.certified).any(|one| one.check() == *check)
     };
@@ -66,7 +66,7 @@ pub fn download(file: &FileRef) -> Markup {
 }
 
 pub fn signature(l: Language, signature: &ScanSignature) -> Markup {
-    html! { @if let Some(file) = &signature.file { (download(file)) " " (signing::found(l, signature.check(), signature.finding.as_ref())) } }
+    html! { @if let Some(file) = &signature.file { (download(file)) " " (signing::check_result(l, signature.check(), signature.finding.as_ref())) } }
 }
 
 impl Editor<'_> {
@@ -76,7 +76,7 @@ impl Editor<'_> {
         html! {
             section #scan-pages.panel data-uploaded {
                 h2 { (l.t("Страницы", "Pages")) }
-                @if self.scan.pages.is_empty() { (nothing(l.t("Страниц пока нет", "No pages yet"))) } @else {
+                @if self.scan.pages.is_empty() { (empty_message(l.t("Страниц пока нет", "No pages yet"))) } @else {
                     ol.sheets-of-scan { @for place in 0..self.scan.pages.len() { (self.page(place)) } }
                 }
                 @if self.open {
@@ -89,7 +89,7 @@ impl Editor<'_> {
             section #scan-files.panel data-uploaded {
                 h2 { (l.t("Файлы и подписи", "Files and signatures")) }
                 @let composed = self.scan.whole.iter().filter(|whole| self.scan.files.iter().all(|file| file.id != whole.id));
-                @if self.scan.files.is_empty() { (nothing(l.t("Файлов пока нет", "No files yet"))) } @else {
+                @if self.scan.files.is_empty() { (empty_message(l.t("Файлов пока нет", "No files yet"))) } @else {
                     table { tbody {
                         @for file in &self.scan.files { (self.file(file, self.open)) }
                         @for file in composed { (self.file(file, false)) }
@@ -118,8 +118,8 @@ impl Editor<'_> {
         let after = pages.get(place + 1).map(|next| format!("after:{}", key(next)));
         html! {
             li data-page=(name) data-turn=(page.turn) {
-                a.sheet href=(files::picture(&page.file, page.page, page.turn, true)) target="_blank" {
-                    img src=(files::picture(&page.file, page.page, page.turn, false)) alt=(title) loading="lazy";
+                a.sheet href=(files::page_image_url(&page.file, page.page, page.turn, true)) target="_blank" {
+                    img src=(files::page_image_url(&page.file, page.page, page.turn, false)) alt=(title) loading="lazy";
                 }
                 p { (title) }
                 @if self.open { (self.form(html! {

@@ -4,7 +4,7 @@
 use super::Purpose;
 use crate::cli::{
     Failure, Session,
-    output::{self, plain, table},
+    output::{self, enum_name, table},
 };
 use clap::{Args, Subcommand};
 use jiff::{Timestamp, civil, tz::Offset};
@@ -165,10 +165,10 @@ fn bookings(bookings: &[Booking], offset: Offset) -> String {
         [
             booking.booking.as_ref().map(|name| name.code.clone()).unwrap_or_default(),
             local(booking.slot.as_ref(), offset),
-            plain(booking.state().as_str_name(), "BOOKING_STATE_"),
+            enum_name(booking.state().as_str_name(), "BOOKING_STATE_"),
             match booking.hindrance() {
                 BookingHindrance::Unspecified => String::new(),
-                hindrance => plain(hindrance.as_str_name(), "BOOKING_HINDRANCE_"),
+                hindrance => enum_name(hindrance.as_str_name(), "BOOKING_HINDRANCE_"),
             },
             booking.service.clone(),
             booking.ticket.as_ref().map(|ticket| ticket.number.clone()).unwrap_or_default(),

@@ -19,29 +19,31 @@ const CLOSED: &str = "closed";
 const ALWAYS: &str = "always";
 
 /// Formats weekly hours as a table from weekday to time range, or as `"always"` if there are none.
-pub fn written(hours: &[DayHours]) -> Value {
+pub fn format_weekly(hours: &[DayHours]) -> Value {
     let of = |weekday: usize| {
         let hours = hours.iter().find(|hours| hours.weekday as usize == weekday);
-        hours.map_or(CLOSED.to_owned(), |hours| from_to(hours.opens_minute, hours.closes_minute))
+        hours.map_or(CLOSED.to_owned(), |hours| format_range(hours.opens_minute, hours.closes_minute))
     };
     let days: Map<String, Value> =
         (1..).zip(DAYS).map(|(weekday, (name, _))| (name.to_owned(), of(weekday).into())).collect();
     if hours.is_empty() { ALWAYS.into() } else { Value::Object(days) }
 }
 
-fn from_to(opens: u32, closes: u32) -> String {
+fn format_range(opens: u32, closes: u32) -> String {
     let clock = |minutes: u32| format!("{:02}:{:02}", minutes / 60, minutes % 60);
     format!("{}-{}", clock(opens), clock(closes))
 }
 
 /// Formats special days (dates with their own hours) as a list of texts.
-pub fn special_written(days: &[OpenDay]) -> Value {
-    days.iter().map(|own| format!("{} {}", own.day, from_to(own.opens_minute, own.closes_minute))).collect()
+pub fn format_special(days: &[OpenDay]) -> Value {
+    days.iter()
+        .map(|own| format!("{} {}", own.day, format_range(own.opens_minute, own.closes_minute)))
+        .collect()
 }
 
 /// Parses a list of special-day texts into the API's JSON form. A value that is not a list is returned
 /// unchanged.
-pub fn special_listed(days: &Value) -> Result<Value, String> {
+pub fn parse_special(days: &Value) -> Result<Value, String> {
     let Value::Array(days) = days else { return Ok(days.clone()) };
     let own = |day: &Value| {
         let text = day.as_str().unwrap_or_default();
@@ -57,12 +59,12 @@ pub fn special_listed(days: &Value) -> Result<Value, String> {
 /// and closing. The cluster parses the date.
 pub fn day_and_time(text: &str) -> Option<(&str, (u32, u32))> {
     let (day, time) = text.trim().split_once(['=', ' '])?;
-    Some((day, times(time)?))
+    Some((day, parse_range(time)?))
 }
 
 /// Parses a table from weekday to time range into the API's list of hours. A value that is already a list is
 /// returned unchanged.
-pub fn listed(hours: &Value) -> Result<Value, String> {
+pub fn parse_weekly(hours: &Value) -> Result<Value, String> {
     let days = match hours {
         Value::String(text) if text == ALWAYS => return Ok(json!([])),
         Value::Object(days) => days,
@@ -76,7 +78,7 @@ pub fn listed(hours: &Value) -> Result<Value, String> {
             continue;
         }
         let (opens, closes) =
-            times(text).ok_or_else(|| format!("{name}: expected \"09:00-18:00\" or \"{CLOSED}\""))?;
+            parse_range(text).ok_or_else(|| format!("{name}: expected \"09:00-18:00\" or \"{CLOSED}\""))?;
         all.extend(
             weekdays.map(|day| json!({"weekday": day, "opens_minute": opens, "closes_minute": closes})),
         );
@@ -90,12 +92,12 @@ pub fn listed(hours: &Value) -> Result<Value, String> {
 }
 
 /// Parses `mon-fri 9:00-18:00` or `сб closed` into a table from weekday to time range.
-pub fn hours_of(text: &str) -> Option<Value> {
+pub fn parse_days_and_time(text: &str) -> Option<Value> {
     let text = text.replace(['–', '—'], "-");
     let (days, time) = text.trim().split_once([' ', '='])?;
     let time = time.trim();
     if time != CLOSED {
-        times(time)?;
+        parse_range(time)?;
     }
     let days = weekdays(days)?.map(|day| (DAYS[day - 1].0.to_owned(), time.into()));
     Some(Value::Object(days.collect()))
@@ -105,10 +107,10 @@ pub fn hours_of(text: &str) -> Option<Value> {
 fn weekdays(text: &str) -> Option<std::ops::RangeInclusive<usize>> {
     let day = |text: &str| {
         let text = text.trim().to_lowercase();
-        let is = |(place, (english, russian)): (usize, (&str, &str))| {
+        let is = |(index, (english, russian)): (usize, (&str, &str))| {
             let begins =
                 text.chars().count() >= 3 && (english.starts_with(&text) || russian.starts_with(&text));
-            (begins || SHORT[place] == text || (place + 1).to_string() == text).then_some(place + 1)
+            (begins || SHORT[index] == text || (index + 1).to_string() == text).then_some(index + 1)
         };
         DAYS.into_iter().enumerate().find_map(is)
     };
@@ -117,7 +119,7 @@ fn weekdays(text: &str) -> Option<std::ops::RangeInclusive<usize>> {
 }
 
 /// Parses a range such as `9:00-18:00` into minutes from midnight.
-fn times(text: &str) -> Option<(u32, u32)> {
+fn parse_range(text: &str) -> Option<(u32, u32)> {
     let text = text.replace(['–', '—'], "-");
     let minutes = |text: &str| {
         let (hours, minutes) = text.trim().split_once([':', '.'])?;
@@ -134,7 +136,7 @@ mod tests {
 
     #[test]
     fn hours_beyond_a_day_are_refused() {
-        assert_eq!(times("9:00–18.30"), Some((540, 1_110)));
-        assert_eq!(times("9:00-99999999:00"), None);
+        assert_eq!(parse_range("9:00–18.30"), Some((540, 1_110)));
+        assert_eq!(parse_range("9:00-99999999:00"), None);
     }
 }

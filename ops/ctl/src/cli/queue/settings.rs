@@ -8,7 +8,7 @@ use super::hours;
 use crate::cli::{
     Failure, Session,
     edit::{self, SeenArgs},
-    output::{self, Format, hindered},
+    output::{self, Format, conflict_warning},
 };
 use clap::{Args, Subcommand};
 use okno_client::v1::{
@@ -72,36 +72,40 @@ pub async fn run(session: &Session, command: SettingsCommand) -> Result<(), Fail
             let response = session.call(request).await?;
             let text = match session.format {
                 Format::Json => String::new(),
-                Format::Table => written(&response.settings.clone().unwrap_or_default(), response.version)?,
+                Format::Table => to_toml(&response.settings.clone().unwrap_or_default(), response.version)?,
             };
             output::print(session.format, &response, |_| text);
         }
         SettingsCommand::Set(args) => {
             let (changes, version) = changes(&args)?;
-            let named = days(&args)?;
+            let overrides = days(&args)?;
             let seen = SeenArgs { seen_version: args.seen.seen_version.or(version) };
             let response = edit::edit(session, seen, async |meta| {
                 let request = GetQueueSettingsRequest {
                     office: args.office.clone(),
-                    days: named.iter().map(|(day, _)| day.clone()).collect(),
+                    days: overrides.iter().map(|(day, _)| day.clone()).collect(),
                     ..GetQueueSettingsRequest::default()
                 };
                 let found = session.call(request).await?;
-                let mut settings = changed(&found.settings.unwrap_or_default(), &changes)?;
-                let named = as_read(&named, &found.days);
-                on_days(&mut settings, &named);
-                expect_open(session, &settings, &named).await?;
+                let mut settings = apply_changes(&found.settings.unwrap_or_default(), &changes)?;
+                let overrides = with_normalized_dates(&overrides, &found.days);
+                apply_overrides(&mut settings, &overrides);
+                expect_open(session, &settings, &overrides).await?;
                 let settings = Some(settings);
                 session.call(PutQueueSettingsRequest { meta: meta(found.version), settings }).await
             });
             let response = response.await?;
             output::print(session.format, &response, |r| {
-                format!("directory version {}{}", r.version, hindered(r.hindered_bookings, &args.office))
+                format!(
+                    "directory version {}{}",
+                    r.version,
+                    conflict_warning(r.hindered_bookings, &args.office)
+                )
             });
             // Update the version only in a regular file, since a pipe cannot be read again.
             let file = args.file.as_ref().filter(|path| path.is_file());
             if let (Some(path), Some(before)) = (file, version.filter(|before| *before != response.version))
-                && let Err(error) = renew(path, before, response.version)
+                && let Err(error) = update_version(path, before, response.version)
             {
                 let (path, now) = (path.display(), response.version);
                 eprintln!(
@@ -118,8 +122,8 @@ fn usage(text: impl Into<String>) -> Failure {
 }
 
 /// Formats the settings as the TOML file that `show` prints.
-fn written(settings: &QueueSettings, version: u64) -> Result<String, Failure> {
-    let table = toml::Table::try_from(plain(settings)).map_err(|error| usage(error.to_string()))?;
+fn to_toml(settings: &QueueSettings, version: u64) -> Result<String, Failure> {
+    let table = toml::Table::try_from(to_editable(settings)).map_err(|error| usage(error.to_string()))?;
     let text = toml::to_string(&table).map_err(|error| usage(error.to_string()))?;
     let office = &settings.office;
     Ok(format!(
@@ -130,14 +134,14 @@ fn written(settings: &QueueSettings, version: u64) -> Result<String, Failure> {
 }
 
 /// Converts the settings to their editable JSON form, with hours as text and without the office's code.
-fn plain(settings: &QueueSettings) -> Value {
+fn to_editable(settings: &QueueSettings) -> Value {
     let mut value = output::to_json(settings);
     without_nulls(&mut value);
     let Some(fields) = value.as_object_mut() else { return value };
     fields.remove("office");
-    fields.insert("hours".to_owned(), hours::written(&settings.hours));
+    fields.insert("hours".to_owned(), hours::format_weekly(&settings.hours));
     if let Some(special) = &settings.special_days {
-        fields.insert("special_days".to_owned(), hours::special_written(&special.days));
+        fields.insert("special_days".to_owned(), hours::format_special(&special.days));
     }
     value
 }
@@ -150,22 +154,22 @@ fn without_nulls(value: &mut Value) {
 }
 
 /// One requested change: a label of its source for error messages, and the JSON to merge into the settings.
-type Said = (String, Value);
+type Change = (String, Value);
 
 /// Collects the changes from `--file`, the individual values and `--hours`. Also returns the directory
 /// version recorded in the file, if any.
-fn changes(args: &SetArgs) -> Result<(Vec<Said>, Option<u64>), Failure> {
+fn changes(args: &SetArgs) -> Result<(Vec<Change>, Option<u64>), Failure> {
     let (mut all, mut version) = (Vec::new(), None);
     if let Some(path) = &args.file {
-        let wrong = |cause: String| usage(format!("{}: {cause}", path.display()));
-        let text = read_text(path, FILE_MAX).map_err(|error| wrong(error.to_string()))?;
+        let file_error = |cause: String| usage(format!("{}: {cause}", path.display()));
+        let text = read_text(path, FILE_MAX).map_err(|error| file_error(error.to_string()))?;
         let mut file: Value = if text.trim_start().starts_with('{') {
-            serde_json::from_str(&text).map_err(|error| wrong(error.to_string()))?
+            serde_json::from_str(&text).map_err(|error| file_error(error.to_string()))?
         } else {
-            let table: toml::Table = toml::from_str(&text).map_err(|error| wrong(error.to_string()))?;
+            let table: toml::Table = toml::from_str(&text).map_err(|error| file_error(error.to_string()))?;
             json_of(toml::Value::Table(table))
         };
-        let fields = file.as_object_mut().ok_or_else(|| wrong("these are no settings".to_owned()))?;
+        let fields = file.as_object_mut().ok_or_else(|| file_error("these are no settings".to_owned()))?;
         version = fields.remove("version").and_then(|version| version.as_u64());
         fields.remove("meta");
         // The output of `show -o json` nests the fields under `settings`.
@@ -186,7 +190,7 @@ fn changes(args: &SetArgs) -> Result<(Vec<Said>, Option<u64>), Failure> {
         all.push((text.clone(), change));
     }
     for text in &args.hours {
-        let days = hours::hours_of(text).ok_or_else(|| {
+        let days = hours::parse_days_and_time(text).ok_or_else(|| {
             usage(format!("--hours {text:?}: expected days and time, such as \"mon-fri 9:00-18:00\""))
         })?;
         all.push((format!("--hours {text:?}"), json!({ "hours": days })));
@@ -195,18 +199,19 @@ fn changes(args: &SetArgs) -> Result<(Vec<Said>, Option<u64>), Failure> {
 }
 
 /// Applies `changes` to the settings in order, validating after each one.
-fn changed(before: &QueueSettings, changes: &[Said]) -> Result<QueueSettings, Failure> {
-    let (mut settings, mut value) = (before.clone(), plain(before));
-    for (said, change) in changes {
-        lay_over(&mut value, change.clone());
-        settings = read(value.clone(), &before.office).map_err(|cause| usage(format!("{said}: {cause}")))?;
+fn apply_changes(before: &QueueSettings, changes: &[Change]) -> Result<QueueSettings, Failure> {
+    let (mut settings, mut value) = (before.clone(), to_editable(before));
+    for (requested, change) in changes {
+        merge(&mut value, change.clone());
+        settings =
+            read(value.clone(), &before.office).map_err(|cause| usage(format!("{requested}: {cause}")))?;
     }
     Ok(settings)
 }
 
 /// The override requested for one date by `--close-on` or `--open-on`.
 #[derive(Debug, Clone, Copy, PartialEq)]
-enum Day {
+enum DayOverride {
     Closed,
     /// The date has the normal hours of its weekday.
     Usual,
@@ -215,40 +220,43 @@ enum Day {
 }
 
 /// Collects the overrides of `--close-on` and `--open-on`, with the dates as typed.
-fn days(args: &SetArgs) -> Result<Vec<(String, Day)>, Failure> {
-    let closed = args.close_on.iter().map(|day| Ok((day.clone(), Day::Closed)));
+fn days(args: &SetArgs) -> Result<Vec<(String, DayOverride)>, Failure> {
+    let closed = args.close_on.iter().map(|day| Ok((day.clone(), DayOverride::Closed)));
     let opened = args.open_on.iter().map(|text| {
         if !text.contains(['=', ':']) {
-            return Ok((text.clone(), Day::Usual));
+            return Ok((text.clone(), DayOverride::Usual));
         }
         let (day, (opens, closes)) = hours::day_and_time(text).ok_or_else(|| {
             usage(format!("--open-on {text:?}: expected a day, or one with hours as 2027-01-04=09:00-15:00"))
         })?;
-        Ok((day.to_owned(), Day::Hours(opens, closes)))
+        Ok((day.to_owned(), DayOverride::Hours(opens, closes)))
     });
     closed.chain(opened).collect()
 }
 
 /// Replaces the typed dates with the cluster's normalized ones from `read`. An older node returns no dates,
 /// in which case the typed text is retained.
-fn as_read(named: &[(String, Day)], read: &[OpenDay]) -> Vec<(String, Day)> {
-    let date = |place: usize, typed: &String| read.get(place).map_or(typed, |read| &read.day).clone();
-    named.iter().enumerate().map(|(place, (typed, said))| (date(place, typed), *said)).collect()
+fn with_normalized_dates(
+    overrides: &[(String, DayOverride)],
+    read: &[OpenDay],
+) -> Vec<(String, DayOverride)> {
+    let date = |index: usize, typed: &String| read.get(index).map_or(typed, |read| &read.day).clone();
+    overrides.iter().enumerate().map(|(index, (typed, requested))| (date(index, typed), *requested)).collect()
 }
 
-fn on_days(settings: &mut QueueSettings, named: &[(String, Day)]) {
+fn apply_overrides(settings: &mut QueueSettings, overrides: &[(String, DayOverride)]) {
     let before = settings.special_days.take();
     let had_any = before.is_some();
     let mut special = before.unwrap_or_default().days;
-    for (day, said) in named {
+    for (day, requested) in overrides {
         settings.closed_days.retain(|closed| closed != day);
-        if *said != Day::Usual {
+        if *requested != DayOverride::Usual {
             special.retain(|own| own.day != *day);
         }
-        match *said {
-            Day::Closed => settings.closed_days.push(day.clone()),
-            Day::Usual => {}
-            Day::Hours(opens_minute, closes_minute) => {
+        match *requested {
+            DayOverride::Closed => settings.closed_days.push(day.clone()),
+            DayOverride::Usual => {}
+            DayOverride::Hours(opens_minute, closes_minute) => {
                 special.push(OpenDay { day: day.clone(), opens_minute, closes_minute });
             }
         }
@@ -263,9 +271,12 @@ fn on_days(settings: &mut QueueSettings, named: &[(String, Day)]) {
 async fn expect_open(
     session: &Session,
     settings: &QueueSettings,
-    named: &[(String, Day)],
+    overrides: &[(String, DayOverride)],
 ) -> Result<(), Failure> {
-    let usual = named.iter().filter(|(_, said)| *said == Day::Usual).map(|(day, _)| day.clone());
+    let usual = overrides
+        .iter()
+        .filter(|(_, requested)| *requested == DayOverride::Usual)
+        .map(|(day, _)| day.clone());
     let request = GetQueueSettingsRequest {
         office: settings.office.clone(),
         days: usual.collect(),
@@ -287,7 +298,7 @@ async fn expect_open(
 
 /// Updates the version in the settings file at `path` from `before` to `now`, leaving the rest of its text
 /// unchanged.
-fn renew(path: &Path, before: u64, now: u64) -> io::Result<()> {
+fn update_version(path: &Path, before: u64, now: u64) -> io::Result<()> {
     let text = match String::from_utf8(fs::read(path)?) {
         Ok(text) => text,
         // Convert other encodings to UTF-8 with a byte order mark, so that every editor detects the encoding.
@@ -314,21 +325,21 @@ fn with_version(text: &str, before: u64, now: u64) -> Option<String> {
 fn read(mut value: Value, office: &str) -> Result<QueueSettings, String> {
     let fields = value.as_object_mut().ok_or("these are no settings")?;
     if let Some(hours) = fields.get_mut("hours") {
-        *hours = hours::listed(hours)?;
+        *hours = hours::parse_weekly(hours)?;
     }
     if let Some(special) = fields.get_mut("special_days") {
-        *special = hours::special_listed(special)?;
+        *special = hours::parse_special(special)?;
     }
     fields.insert("office".to_owned(), office.into());
     output::from_json(&value.to_string())
 }
 
 /// Merges `above` into `below`. Objects are merged recursively, and all other values are replaced.
-fn lay_over(below: &mut Value, above: Value) {
+fn merge(below: &mut Value, above: Value) {
     match (below, above) {
         (Value::Object(below), Value::Object(above)) => {
             for (name, value) in above {
-                lay_over(below.entry(name).or_insert(Value::Null), value);
+                merge(below.entry(name).or_insert(Value::Null), value);
             }
         }
         (below, above) => *below = above,
@@ -389,8 +400,8 @@ mod tests {
 
     fn set(line: &[&str]) -> Result<QueueSettings, Failure> {
         let args = args(line);
-        let mut settings = changed(&settings(), &changes(&args)?.0)?;
-        on_days(&mut settings, &days(&args)?);
+        let mut settings = apply_changes(&settings(), &changes(&args)?.0)?;
+        apply_overrides(&mut settings, &days(&args)?);
         Ok(settings)
     }
 
@@ -398,13 +409,13 @@ mod tests {
     fn a_file_that_is_not_edited_changes_nothing() {
         let folder = tempfile::tempdir().expect("a folder");
         let path = folder.path().join("c1.toml");
-        let text = written(&settings(), 17).expect("a file");
+        let text = to_toml(&settings(), 17).expect("a file");
         assert!(text.contains("monday = \"09:00-18:00\"") && text.contains("sunday = \"closed\""), "{text}");
         std::fs::write(&path, format!("\u{feff}{}", text.replace('\n', "\r\n"))).expect("written");
         let args = args(&["--file", path.to_str().expect("UTF-8")]);
         let (all, version) = changes(&args).expect("it is read");
         assert_eq!(version, Some(17));
-        assert_eq!(changed(&settings(), &all).expect("settings"), settings());
+        assert_eq!(apply_changes(&settings(), &all).expect("settings"), settings());
 
         let json = output::to_json(&okno_client::v1::GetQueueSettingsResponse {
             settings: Some(settings()),
@@ -414,7 +425,7 @@ mod tests {
         std::fs::write(&path, json.to_string()).expect("written");
         let (all, version) = changes(&args).expect("it is read");
         assert_eq!(version, Some(18));
-        assert_eq!(changed(&settings(), &all).expect("settings"), settings());
+        assert_eq!(apply_changes(&settings(), &all).expect("settings"), settings());
     }
 
     #[test]
@@ -441,13 +452,13 @@ mod tests {
         let mut found = set(&["--open-on", "2027-01-08=9:00-15:00"]).expect("set");
         assert_eq!(found.closed_days, [] as [&str; 0]);
         assert_eq!(special(&found), [("2027-01-08".to_owned(), 540, 900)]);
-        let file = plain(&found);
+        let file = to_editable(&found);
         assert_eq!(file["special_days"], json!(["2027-01-08 09:00-15:00"]));
         assert_eq!(read(file, "c1").as_ref(), Ok(&found), "a file has it as it is typed");
         // Dates are compared after the cluster has normalized them.
         let typed = days(&args(&["--close-on", "08.01.2027"])).expect("days");
         let day = OpenDay { day: "2027-01-08".into(), opens_minute: 540, closes_minute: 900 };
-        on_days(&mut found, &as_read(&typed, &[day]));
+        apply_overrides(&mut found, &with_normalized_dates(&typed, &[day]));
         assert_eq!((found.closed_days.as_slice(), special(&found)), (&["2027-01-08".to_owned()][..], vec![]));
         assert!(found.special_days.is_some(), "otherwise the cluster would leave them");
         assert_eq!(set(&["--open-on", "2027-01-08"]).expect("set").special_days, None);
@@ -462,7 +473,7 @@ mod tests {
         let wanted = text.replace("version = 17  ", "version = 180  ");
         for bytes in [text.as_bytes().to_vec(), utf16(text)] {
             fs::write(&path, bytes).expect("written");
-            renew(&path, 17, 180).expect("renewed");
+            update_version(&path, 17, 180).expect("renewed");
             assert_eq!(fs::read_to_string(&path).expect("UTF-8"), wanted);
         }
         assert_eq!(with_version("{\"version\":17}", 17, 18).as_deref(), Some("{\"version\":18}"));

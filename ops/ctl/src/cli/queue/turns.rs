@@ -4,7 +4,7 @@
 use super::ticket_ref;
 use crate::cli::{
     Failure, Session,
-    output::{self, plain},
+    output::{self, enum_name},
 };
 use clap::{Args, Subcommand};
 use okno_client::v1::{
@@ -181,6 +181,6 @@ fn line(ticket: Option<&Ticket>) -> String {
         "ticket {} of {} is {}{window}{note}",
         ticket.number,
         ticket.day,
-        plain(ticket.state().as_str_name(), "TICKET_STATE_")
+        enum_name(ticket.state().as_str_name(), "TICKET_STATE_")
     )
 }

@@ -2,7 +2,7 @@
 
 use crate::cli::{
     Failure, Session, attend,
-    output::{self, plain, table},
+    output::{self, enum_name, table},
 };
 use clap::{Args, Subcommand};
 use okno_client::v1::{
@@ -68,7 +68,7 @@ pub async fn run(session: &Session, command: WindowCommand) -> Result<(), Failur
         WindowCommand::CloseDay { office } => {
             let response = session.call(CloseDayRequest { meta, office: office.clone() }).await?;
             output::print(session.format, &response, |r| {
-                let hindered = output::hindered(r.hindered_bookings, &office);
+                let hindered = output::conflict_warning(r.hindered_bookings, &office);
                 format!("the day is over; {} tickets get their final state within seconds{hindered}", r.left)
             });
         }
@@ -86,13 +86,12 @@ fn row(desk: &Desk) -> [String; 5] {
         (false, true) => "yes",
         (false, false) => "",
     };
-    let ticket = desk
-        .ticket
-        .as_ref()
-        .map(|ticket| format!("{} {}", ticket.number, plain(ticket.state().as_str_name(), "TICKET_STATE_")));
+    let ticket = desk.ticket.as_ref().map(|ticket| {
+        format!("{} {}", ticket.number, enum_name(ticket.state().as_str_name(), "TICKET_STATE_"))
+    });
     [
         desk.window.clone(),
-        plain(desk.state().as_str_name(), "DESK_STATE_"),
+        enum_name(desk.state().as_str_name(), "DESK_STATE_"),
         attended.to_owned(),
         desk.officer.clone(),
         ticket.unwrap_or_default(),

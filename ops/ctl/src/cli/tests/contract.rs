@@ -2,7 +2,7 @@
 //! must receive the corresponding call.
 
 use super::{Cli, parse};
-use crate::cli::{Session, ask};
+use crate::cli::{Session, dispatch};
 use bytes::Bytes;
 use http_body_util::{BodyExt as _, Full};
 use hyper_util::rt::{TokioExecutor, TokioIo};
@@ -284,19 +284,19 @@ async fn the_commands_make_the_calls() {
             .replace("FILE", file.to_str().expect("UTF-8"))
             .replace("NEW", folder.path().join(method.replace('/', "-")).to_str().expect("UTF-8"));
         let cli = parse(&line).unwrap_or_else(|error| panic!("{line}: {error}"));
-        let (channel, mut heard) = node();
+        let (channel, mut calls) = node();
         let session = session(&cli, channel);
         let wanted = format!("/okno.v1.{method}");
         let mut made = Vec::new();
-        let mut done = Box::pin(ask(&session, cli.command));
+        let mut done = Box::pin(dispatch(&session, cli.command));
         // Stop at the expected call. The command's handling of empty responses is irrelevant, and some
         // commands would never end.
         while !made.contains(&wanted) {
             tokio::select! {
                 biased;
-                Some(path) = heard.recv() => made.push(path),
+                Some(path) = calls.recv() => made.push(path),
                 _ = &mut done => {
-                    made.extend(std::iter::from_fn(|| heard.try_recv().ok()));
+                    made.extend(std::iter::from_fn(|| calls.try_recv().ok()));
                     break;
                 }
             }
@@ -315,19 +315,19 @@ fn session(cli: &Cli, channel: Channel) -> Session {
 /// Starts an in-memory mock node that answers every call with an empty message. Returns its channel and a
 /// receiver of the called paths.
 fn node() -> (Channel, mpsc::UnboundedReceiver<String>) {
-    let (told, heard) = mpsc::unbounded_channel();
+    let (sender, calls) = mpsc::unbounded_channel();
     let connect = tower::service_fn(move |_: Uri| {
         let (near, far) = tokio::io::duplex(64 * 1024);
-        tokio::spawn(serve(far, told.clone()));
+        tokio::spawn(serve(far, sender.clone()));
         ready(Ok::<_, io::Error>(TokioIo::new(near)))
     });
-    (Endpoint::from_static("http://node.test").connect_with_connector_lazy(connect), heard)
+    (Endpoint::from_static("http://node.test").connect_with_connector_lazy(connect), calls)
 }
 
-async fn serve(wire: DuplexStream, told: mpsc::UnboundedSender<String>) {
+async fn serve(wire: DuplexStream, sender: mpsc::UnboundedSender<String>) {
     let service = hyper::service::service_fn(move |request: http::Request<hyper::body::Incoming>| {
         // The test drops the receiver once it has seen the expected call.
-        let _ = told.send(request.uri().path().to_owned());
+        let _ = sender.send(request.uri().path().to_owned());
         let trailers = http::HeaderMap::from_iter([(
             http::HeaderName::from_static("grpc-status"),
             http::HeaderValue::from_static("0"),

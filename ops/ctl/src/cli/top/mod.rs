@@ -9,7 +9,7 @@ mod screen;
 use super::{Failure, Session, alarms, fan_out, output};
 use clap::Args;
 use futures::future::join;
-use model::{Moment, Said, View};
+use model::{ClusterSample, NodeSample, View};
 use okno_client::v1::{GetHealthRequest, GetMetricsRequest, GetStatusRequest};
 use okno_ops::exposition::Exposition;
 use ratatui::crossterm::{
@@ -19,9 +19,9 @@ use ratatui::crossterm::{
 use std::time::{Duration, Instant};
 
 /// The minimum refresh interval. At shorter intervals, the metrics would mostly measure `top` itself.
-const EVERY_MIN: Duration = Duration::from_millis(200);
+const INTERVAL_MIN: Duration = Duration::from_millis(200);
 /// The interval for polling the keyboard.
-const KEYS_EVERY: Duration = Duration::from_millis(50);
+const KEY_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Args)]
 pub struct TopArgs {
@@ -34,18 +34,18 @@ pub struct TopArgs {
 }
 
 pub async fn run(session: &Session, args: TopArgs) -> Result<(), Failure> {
-    if args.every < EVERY_MIN {
-        return Err(Failure::Usage(format!("--every: expected at least {EVERY_MIN:?}")));
+    if args.every < INTERVAL_MIN {
+        return Err(Failure::Usage(format!("--every: expected at least {INTERVAL_MIN:?}")));
     }
     let endpoints: Vec<String> = match session.endpoint() {
         Some(index) => session.client.endpoints().nth(index).into_iter().map(str::to_owned).collect(),
         None => session.client.endpoints().map(str::to_owned).collect(),
     };
     let begun = Instant::now();
-    let before = look(session, begun).await;
+    let before = sample(session, begun).await;
     if args.once {
         tokio::time::sleep(args.every).await;
-        let after = look(session, begun).await;
+        let after = sample(session, begun).await;
         let view = View::between(&endpoints, &before, &after);
         return print(session, &view);
     }
@@ -66,7 +66,7 @@ async fn follow(
     session: &Session,
     endpoints: &[String],
     begun: Instant,
-    mut before: Moment,
+    mut before: ClusterSample,
     every: Duration,
     terminal: &mut ratatui::DefaultTerminal,
 ) -> Result<(), Failure> {
@@ -92,37 +92,40 @@ async fn follow(
                     _ => {}
                 }
             }
-            tokio::time::sleep(KEYS_EVERY).await;
+            tokio::time::sleep(KEY_POLL_INTERVAL).await;
         }
-        let after = look(session, begun).await;
+        let after = sample(session, begun).await;
         view = View::between(endpoints, &before, &after);
         before = after;
     }
 }
 
 /// Samples the status, metrics, health and alarms of every endpoint.
-async fn look(session: &Session, begun: Instant) -> Moment {
-    let (statuses, (figures, healths)) = join(
-        fan_out::ask(session, GetStatusRequest {}),
-        join(fan_out::ask(session, GetMetricsRequest {}), fan_out::ask(session, GetHealthRequest {})),
+async fn sample(session: &Session, begun: Instant) -> ClusterSample {
+    let (statuses, (metrics, healths)) = join(
+        fan_out::call_all(session, GetStatusRequest {}),
+        join(
+            fan_out::call_all(session, GetMetricsRequest {}),
+            fan_out::call_all(session, GetHealthRequest {}),
+        ),
     )
     .await;
     let at = begun.elapsed().as_secs_f64();
-    let mut said = Vec::new();
-    for ((status, figures), health) in statuses.into_iter().zip(figures).zip(healths) {
-        let mut one = Said::default();
+    let mut polled = Vec::new();
+    for ((status, metrics), health) in statuses.into_iter().zip(metrics).zip(healths) {
+        let mut one = NodeSample::default();
         match status.answer {
             Ok(status) => one.status = Some(status),
             Err(error) => one.error = format!("{}: {}", error.reason(), error.problem().message),
         }
         // A node of another version may expose metrics that this parser rejects. Its other data is still
         // displayed.
-        one.figures = figures.answer.ok().and_then(|figures| Exposition::parse(&figures.text).ok());
+        one.metrics = metrics.answer.ok().and_then(|metrics| Exposition::parse(&metrics.text).ok());
         one.health = health.answer.ok();
-        said.push(one);
+        polled.push(one);
     }
     let alarms = alarms::gather(session).await.map(|found| found.alarms).unwrap_or_default();
-    Moment { at, said, alarms }
+    ClusterSample { at, polled, alarms }
 }
 
 fn print(session: &Session, view: &View) -> Result<(), Failure> {

@@ -10,20 +10,20 @@ use serde::Serialize;
 
 /// One endpoint's responses in one sample.
 #[derive(Debug, Clone, Default)]
-pub struct Said {
+pub struct NodeSample {
     pub status: Option<GetStatusResponse>,
     pub health: Option<GetHealthResponse>,
-    pub figures: Option<Exposition>,
+    pub metrics: Option<Exposition>,
     /// The reason why the endpoint did not respond; empty if it did.
     pub error: String,
 }
 
 /// A sample of all endpoints, taken at one time.
 #[derive(Debug, Clone, Default)]
-pub struct Moment {
+pub struct ClusterSample {
     /// The time of the sample, in seconds on a monotonic clock.
     pub at: f64,
-    pub said: Vec<Said>,
+    pub polled: Vec<NodeSample>,
     pub alarms: Vec<Alarm>,
 }
 
@@ -86,13 +86,13 @@ pub struct View {
 
 impl View {
     /// Builds the view at `after`. Rates and latencies cover the interval since `before`.
-    pub fn between(endpoints: &[String], before: &Moment, after: &Moment) -> Self {
+    pub fn between(endpoints: &[String], before: &ClusterSample, after: &ClusterSample) -> Self {
         let elapsed = (after.at - before.at).max(0.001);
         let furthest =
-            after.said.iter().filter_map(|said| said.status.as_ref()).map(|s| s.applied_index).max();
+            after.polled.iter().filter_map(|polled| polled.status.as_ref()).map(|s| s.applied_index).max();
         let mut view = Self::default();
-        for (place, endpoint) in endpoints.iter().enumerate() {
-            let (Some(now), then) = (after.said.get(place), before.said.get(place)) else { continue };
+        for (index, endpoint) in endpoints.iter().enumerate() {
+            let (Some(now), then) = (after.polled.get(index), before.polled.get(index)) else { continue };
             let mut row =
                 NodeRow { endpoint: endpoint.clone(), error: now.error.clone(), ..NodeRow::default() };
             if let Some(status) = &now.status {
@@ -107,10 +107,10 @@ impl View {
                 }
             }
             row.ready = now.health.as_ref().map(|health| health.ready);
-            if let Some(figures) = &now.figures {
-                row.standing(figures);
-                if let Some(earlier) = then.and_then(|then| then.figures.as_ref()) {
-                    row.moving(earlier, figures, elapsed);
+            if let Some(metrics) = &now.metrics {
+                row.set_gauges(metrics);
+                if let Some(earlier) = then.and_then(|then| then.metrics.as_ref()) {
+                    row.set_rates(earlier, metrics, elapsed);
                 }
             }
             view.writes_per_second += row.writes_per_second.unwrap_or_default();
@@ -122,7 +122,7 @@ impl View {
             .map(|alarm| AlarmRow {
                 node_id: alarm.node_id,
                 kind: alarm.kind.clone(),
-                severity: super::super::output::plain(alarm.severity().as_str_name(), "SEVERITY_"),
+                severity: super::super::output::enum_name(alarm.severity().as_str_name(), "SEVERITY_"),
                 reason: alarm.reason.clone(),
             })
             .collect();
@@ -134,8 +134,8 @@ impl NodeRow {
     fn state(&mut self, status: &GetStatusResponse, furthest: Option<u64>) {
         self.node_id = status.node_id;
         self.version.clone_from(&status.version);
-        self.phase = super::super::output::plain(status.phase().as_str_name(), "NODE_PHASE_");
-        self.role = super::super::output::plain(status.role().as_str_name(), "MEMBER_ROLE_");
+        self.phase = super::super::output::enum_name(status.phase().as_str_name(), "NODE_PHASE_");
+        self.role = super::super::output::enum_name(status.role().as_str_name(), "MEMBER_ROLE_");
         if status.phase() == NodePhase::Serving && status.role() == MemberRole::Unspecified {
             self.role.clear();
         }
@@ -145,8 +145,8 @@ impl NodeRow {
     }
 
     /// Fills in the gauges, which need only the current sample.
-    fn standing(&mut self, figures: &Exposition) {
-        let get = |name: &str| figures.sum(name, &[]);
+    fn set_gauges(&mut self, metrics: &Exposition) {
+        let get = |name: &str| metrics.sum(name, &[]);
         self.proposals_in_flight = get("okno_cluster_proposals_in_flight");
         self.entities_resident = get("okno_runtime_entities_resident");
         self.callers_waiting = get("okno_runtime_callers_waiting");
@@ -162,7 +162,7 @@ impl NodeRow {
     }
 
     /// Fills in the rates and latencies, which are computed from the difference between two samples.
-    fn moving(&mut self, before: &Exposition, after: &Exposition, elapsed: f64) {
+    fn set_rates(&mut self, before: &Exposition, after: &Exposition, elapsed: f64) {
         let rate = |name: &str| {
             let now = after.sum(name, &[])?;
             Some((now - before.value(name)).max(0.0) / elapsed)
@@ -171,13 +171,13 @@ impl NodeRow {
         self.cpu_cores = rate("process_cpu_seconds_total");
         let calls = |moment: &Exposition| {
             moment.families.get("okno_calls_total").map_or(0.0, |family| {
-                let reads = family.samples.iter().filter(|(_, labels, _)| of_effect(labels, Effect::Reads));
+                let reads = family.samples.iter().filter(|(_, labels, _)| has_effect(labels, Effect::Reads));
                 reads.map(|(.., value)| value).sum()
             })
         };
         self.reads_per_second = Some((calls(after) - calls(before)).max(0.0) / elapsed);
         let writes = |moment: &Exposition| {
-            moment.buckets("okno_call_seconds", |labels| of_effect(labels, Effect::Mutates))
+            moment.buckets("okno_call_seconds", |labels| has_effect(labels, Effect::Mutates))
         };
         let (earlier, later) = (writes(before), writes(after));
         self.p50_ms = exposition::quantile(&earlier, &later, 0.5).map(|seconds| seconds * 1e3);
@@ -191,7 +191,7 @@ impl NodeRow {
 
 /// Returns true if a metric sample belongs to a business method with the given effect. Operations and cluster
 /// methods are excluded.
-fn of_effect(labels: &Labels, effect: Effect) -> bool {
+fn has_effect(labels: &Labels, effect: Effect) -> bool {
     // The calls that `top` itself makes must not count as load.
     let work = |method: &&String| {
         !method.starts_with("/okno.v1.OperationsService/") && !method.starts_with("/okno.v1.ClusterService/")
@@ -206,7 +206,7 @@ fn of_effect(labels: &Labels, effect: Effect) -> bool {
 mod tests {
     use super::*;
 
-    fn figures(done: u64, fast: u64, all: u64) -> Exposition {
+    fn metrics(done: u64, fast: u64, all: u64) -> Exposition {
         let method = "method=\"/okno.v1.CaseService/AddDocument\"";
         Exposition::parse(&format!(
             "# HELP okno_runtime_calls_done_total x\n# TYPE okno_runtime_calls_done_total counter\n\
@@ -236,24 +236,28 @@ mod tests {
     #[test]
     fn rates_and_percentiles_are_of_the_interval() {
         let endpoints = ["a:1".to_owned(), "b:1".to_owned(), "c:1".to_owned()];
-        let said = |node, applied, figures| Said {
+        let polled = |node, applied, figures| NodeSample {
             status: Some(status(node, applied, 1)),
-            figures: Some(figures),
-            ..Said::default()
+            metrics: Some(figures),
+            ..NodeSample::default()
         };
-        let silent = Said { error: "refused".into(), ..Said::default() };
-        let before = Moment {
+        let silent = NodeSample { error: "refused".into(), ..NodeSample::default() };
+        let before = ClusterSample {
             at: 10.0,
-            said: vec![
-                said(1, 100, figures(1_000, 900, 1_000)),
-                said(2, 90, figures(0, 0, 0)),
+            polled: vec![
+                polled(1, 100, metrics(1_000, 900, 1_000)),
+                polled(2, 90, metrics(0, 0, 0)),
                 silent.clone(),
             ],
             alarms: Vec::new(),
         };
-        let after = Moment {
+        let after = ClusterSample {
             at: 12.0,
-            said: vec![said(1, 300, figures(1_200, 900, 1_100)), said(2, 290, figures(0, 0, 0)), silent],
+            polled: vec![
+                polled(1, 300, metrics(1_200, 900, 1_100)),
+                polled(2, 290, metrics(0, 0, 0)),
+                silent,
+            ],
             alarms: vec![Alarm { node_id: 2, kind: "DISK_LOW".into(), ..Alarm::default() }],
         };
         let view = View::between(&endpoints, &before, &after);
@@ -270,15 +274,19 @@ mod tests {
     #[test]
     fn a_node_that_was_started_again_counts_from_nothing() {
         let endpoints = ["a:1".to_owned()];
-        let moment = |at, figures| Moment {
+        let moment = |at, figures| ClusterSample {
             at,
-            said: vec![Said { status: Some(status(1, 1, 1)), figures: Some(figures), ..Said::default() }],
+            polled: vec![NodeSample {
+                status: Some(status(1, 1, 1)),
+                metrics: Some(figures),
+                ..NodeSample::default()
+            }],
             alarms: Vec::new(),
         };
         let view = View::between(
             &endpoints,
-            &moment(1.0, figures(500, 500, 500)),
-            &moment(2.0, figures(10, 10, 10)),
+            &moment(1.0, metrics(500, 500, 500)),
+            &moment(2.0, metrics(10, 10, 10)),
         );
         assert_eq!(view.nodes[0].writes_per_second, Some(0.0));
     }

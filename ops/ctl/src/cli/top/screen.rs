@@ -12,9 +12,9 @@ use ratatui::{
 /// The maximum number of alarms displayed. Further alarms are only counted.
 const ALARMS_SHOWN: usize = 8;
 
-/// The total number of columns. The first `DOING` describe a node's activity, and the rest its resources.
+/// The total number of columns. The first `ACTIVITY_COLUMNS` describe a node's activity, and the rest its resources.
 const COLUMNS: usize = 17;
-const DOING: usize = 10;
+const ACTIVITY_COLUMNS: usize = 10;
 
 pub const HEADINGS: [&str; COLUMNS] = [
     "NODE",
@@ -35,7 +35,7 @@ pub const HEADINGS: [&str; COLUMNS] = [
     "BACKUP",
     "UPS",
 ];
-/// The column widths, sized for typical values; a longer value is truncated. The first [`DOING`] columns fit
+/// The column widths, sized for typical values; a longer value is truncated. The first [`ACTIVITY_COLUMNS`] columns fit
 /// an 80-column terminal.
 const WIDTHS: [u16; COLUMNS] = [4, 11, 5, 9, 6, 7, 6, 7, 8, 7, 7, 6, 5, 8, 9, 6, 10];
 /// The spacing between columns.
@@ -43,26 +43,26 @@ const GAP: u16 = 1;
 
 /// The range of columns in one table. Every table also starts with the node id column.
 #[derive(Clone, Copy)]
-struct Part {
+struct ColumnRange {
     from: usize,
     to: usize,
 }
 
-impl Part {
-    fn places(self) -> impl Iterator<Item = usize> {
+impl ColumnRange {
+    fn columns(self) -> impl Iterator<Item = usize> {
         std::iter::once(0).chain(self.from..self.to)
     }
 
     fn width(self) -> u16 {
-        self.places().map(|place| WIDTHS[place] + GAP).sum::<u16>() - GAP
+        self.columns().map(|column| WIDTHS[column] + GAP).sum::<u16>() - GAP
     }
 
     fn table(self, nodes: &[NodeRow]) -> Table<'static> {
         let rows: Vec<Row<'static>> = nodes.iter().map(|node| node_row(node, self)).collect();
-        Table::new(rows, self.places().map(|place| Constraint::Length(WIDTHS[place])))
+        Table::new(rows, self.columns().map(|column| Constraint::Length(WIDTHS[column])))
             .column_spacing(GAP)
             .header(
-                Row::new(self.places().map(|place| HEADINGS[place]))
+                Row::new(self.columns().map(|column| HEADINGS[column]))
                     .style(Style::default().add_modifier(Modifier::DIM)),
             )
             .block(Block::default().borders(Borders::BOTTOM))
@@ -70,12 +70,15 @@ impl Part {
 }
 
 /// Splits the columns into tables: one if the terminal is wide enough, otherwise two stacked vertically.
-fn parts(width: u16) -> Vec<Part> {
-    let all = Part { from: 1, to: COLUMNS };
+fn parts(width: u16) -> Vec<ColumnRange> {
+    let all = ColumnRange { from: 1, to: COLUMNS };
     if width >= all.width() {
         vec![all]
     } else {
-        vec![Part { from: 1, to: DOING }, Part { from: DOING, to: COLUMNS }]
+        vec![
+            ColumnRange { from: 1, to: ACTIVITY_COLUMNS },
+            ColumnRange { from: ACTIVITY_COLUMNS, to: COLUMNS },
+        ]
     }
 }
 
@@ -96,8 +99,8 @@ pub fn draw(frame: &mut Frame<'_>, view: &View, note: &str) {
     for (part, area) in parts.iter().zip(&areas[1..]) {
         frame.render_widget(part.table(&view.nodes), *area);
     }
-    let said = Paragraph::new(alarms(view)).wrap(Wrap { trim: false });
-    frame.render_widget(said, areas[1 + parts.len()]);
+    let alarm_lines = Paragraph::new(alarms(view)).wrap(Wrap { trim: false });
+    frame.render_widget(alarm_lines, areas[1 + parts.len()]);
     let foot = format!("q ends   {note}   cluster {}", view.cluster);
     let foot = Paragraph::new(foot).style(Style::default().add_modifier(Modifier::DIM));
     frame.render_widget(foot, areas[2 + parts.len()]);
@@ -127,14 +130,15 @@ fn alarms(view: &View) -> Vec<Line<'static>> {
     lines
 }
 
-fn node_row(node: &NodeRow, part: Part) -> Row<'static> {
+fn node_row(node: &NodeRow, part: ColumnRange) -> Row<'static> {
     let colour = match (node.ready, node.role.as_str()) {
         (None | Some(false), _) => Color::Red,
         (Some(true), "leader") => Color::Cyan,
         _ => Color::Reset,
     };
     let cells = cells(node);
-    Row::new(part.places().map(|place| Cell::from(cells[place].clone()))).style(Style::default().fg(colour))
+    Row::new(part.columns().map(|column| Cell::from(cells[column].clone())))
+        .style(Style::default().fg(colour))
 }
 
 /// Formats the cells of a node's row, in the order of [`HEADINGS`].
@@ -199,7 +203,7 @@ mod tests {
     use crate::cli::top::model::AlarmRow;
     use ratatui::{Terminal, backend::TestBackend};
 
-    fn shown(view: &View, width: u16) -> String {
+    fn render(view: &View, width: u16) -> String {
         let mut terminal = Terminal::new(TestBackend::new(width, 16)).expect("a terminal");
         terminal.draw(|frame| draw(frame, view, "every 1s")).expect("drawn");
         let buffer = terminal.backend().buffer().clone();
@@ -244,7 +248,7 @@ mod tests {
                 reason: "mains lost".into(),
             }],
         };
-        let text = shown(&view, 140);
+        let text = render(&view, 140);
         for expected in [
             "Okno   leader 1   term 4   level 2   812 writes/s",
             "leader",
@@ -259,10 +263,10 @@ mod tests {
         ] {
             assert!(text.contains(expected), "{expected:?} is missing:\n{text}");
         }
-        assert!(shown(&View::default(), 40).contains("no alarms"), "narrow and empty");
+        assert!(render(&View::default(), 40).contains("no alarms"), "narrow and empty");
 
         // On a standard 80-column terminal, all columns are present and nothing is truncated.
-        let small = shown(&view, 80);
+        let small = render(&view, 80);
         for heading in HEADINGS {
             assert!(small.contains(heading), "{heading} is missing:\n{small}");
         }
@@ -270,6 +274,9 @@ mod tests {
             assert!(small.contains(expected), "{expected:?} is missing:\n{small}");
         }
         assert_eq!(small.lines().filter(|line| line.starts_with("NODE")).count(), 2, "two tables:\n{small}");
-        assert!(Part { from: 1, to: DOING }.width() <= 80 && Part { from: DOING, to: COLUMNS }.width() <= 80);
+        assert!(
+            ColumnRange { from: 1, to: ACTIVITY_COLUMNS }.width() <= 80
+                && ColumnRange { from: ACTIVITY_COLUMNS, to: COLUMNS }.width() <= 80
+        );
     }
 }

@@ -2,14 +2,14 @@
 //! encrypted for the backup recipients, so a restore needs no node's key.
 
 use super::{
-    partition::{Lies, Line, Shelf},
+    partition::{FileState, IndexEntry, Partition},
     referenced,
 };
 use crate::backup::{
     BackupError,
     crypt::Recipients,
-    objects::{self, Counting, Course, Cut, Form, Steady, sum},
-    target::{Folder, Held, remove, sync_folder},
+    objects::{self, CopyError, HashingWriter, Progress, StoredForm, SyncingFile, sum},
+    target::{Folder, WorkLock, remove, sync_folder},
 };
 use okno_storage::{
     files::{Files, Id},
@@ -27,30 +27,38 @@ const BATCH: usize = 32;
 /// Copies files from a node's store to one cluster's folder on the target.
 pub struct Copier<'a> {
     pub folder: &'a Folder,
-    pub held: &'a mut Held,
+    pub lock: &'a mut WorkLock,
     pub recipients: &'a Recipients,
     /// The node's file store; `None` if it is unavailable, in which case no file can be copied.
     pub store: Option<&'a Files>,
-    pub course: Course<'a>,
+    pub progress: Progress<'a>,
 }
 
 impl Copier<'_> {
-    pub(super) fn shelf(&self, first: u8) -> Shelf {
-        Shelf::of(self.folder, &self.recipients.name(), first)
+    pub(super) fn partition(&self, first: u8) -> Partition {
+        Partition::of(self.folder, &self.recipients.name(), first)
     }
 
     /// Copies every file that a backup's state references, and records them as referenced at `index`. A file
     /// stays marked as wanted if the node does not have it, or if its copy has not started `within` the time
     /// limit.
-    pub fn all(&mut self, view: &StateView, index: u64, within: Duration) -> Result<(), BackupError> {
+    pub fn copy_referenced(
+        &mut self,
+        view: &StateView,
+        index: u64,
+        within: Duration,
+    ) -> Result<(), BackupError> {
         let begun = Instant::now();
         for first in 0..=u8::MAX {
             let named: Vec<(Id, u64)> =
-                referenced::on_shelf(view, first)?.into_iter().map(|id| (id, index)).collect();
+                referenced::in_partition(view, first)?.into_iter().map(|id| (id, index)).collect();
             if !named.is_empty() {
-                let shelf = self.shelf(first);
-                for batch in note(&shelf, &named)?.chunks(BATCH).take_while(|_| begun.elapsed() < within) {
-                    self.bring(&shelf, batch)?;
+                let partition = self.partition(first);
+                for batch in record_references(&partition, &named)?
+                    .chunks(BATCH)
+                    .take_while(|_| begun.elapsed() < within)
+                {
+                    self.copy_files(&partition, batch)?;
                 }
             }
         }
@@ -59,57 +67,57 @@ impl Copier<'_> {
 
     /// Copies the given files, which must already be in the partition's index. Returns those that the node
     /// cannot supply.
-    pub(super) fn bring(&mut self, shelf: &Shelf, ids: &[Id]) -> Result<Vec<Id>, BackupError> {
-        let mut lacking = Vec::new();
+    pub(super) fn copy_files(&mut self, partition: &Partition, ids: &[Id]) -> Result<Vec<Id>, BackupError> {
+        let mut missing = Vec::new();
         for batch in ids.chunks(BATCH) {
             let mut written = Vec::new();
             for id in batch {
-                self.course.watch.step("blob")?;
-                let temporary = self.held.temporary();
+                self.progress.observer.step("blob")?;
+                let temporary = self.lock.temporary();
                 match self.write(id, &temporary)? {
                     Some(form) => written.push((id, temporary, form)),
                     None => {
                         remove(&temporary)?;
-                        lacking.push(*id);
+                        missing.push(*id);
                     }
                 }
             }
             if written.is_empty() {
                 continue;
             }
-            self.course.watch.step("blobs written")?;
-            shelf.change(|index| {
+            self.progress.observer.step("blobs written")?;
+            partition.change(|index| {
                 for (id, temporary, form) in written {
-                    match index.get_mut(id).filter(|line| !line.is_whole()) {
-                        Some(line) => {
-                            let place = shelf.place(id);
-                            fs::rename(&temporary, &place).map_err(BackupError::io(&place))?;
-                            line.lies = Lies::Whole(form);
+                    match index.get_mut(id).filter(|entry| !entry.is_intact()) {
+                        Some(entry) => {
+                            let location = partition.file_path(id);
+                            fs::rename(&temporary, &location).map_err(BackupError::io(&location))?;
+                            entry.state = FileState::Intact(form);
                         }
                         // The backup and the archive both copied this file, and the other one finished first.
                         None => remove(&temporary)?,
                     }
                 }
-                sync_folder(shelf.path())
+                sync_folder(partition.path())
             })?;
         }
-        Ok(lacking)
+        Ok(missing)
     }
 
     /// Encrypts one file into `temporary` and returns its stored form. Returns `None` if the node has no
     /// intact replica; the node's own repair deals with that, and it must not hold up other files.
-    fn write(&mut self, id: &Id, temporary: &Path) -> Result<Option<Form>, BackupError> {
+    fn write(&mut self, id: &Id, temporary: &Path) -> Result<Option<StoredForm>, BackupError> {
         let Some(Ok(reader)) = self.store.map(|store| store.read(id)) else { return Ok(None) };
-        self.course.total += reader.size();
+        self.progress.total += reader.size();
         let io = BackupError::io(temporary);
-        let file = Steady::new(File::create(temporary).map_err(&io)?);
-        let mut plain = Counting::new(self.recipients.seal(Counting::new(file)).map_err(&io)?);
-        match objects::copy(reader, &mut plain, &mut self.course) {
-            Err(Cut::Read(error)) => {
+        let file = SyncingFile::new(File::create(temporary).map_err(&io)?);
+        let mut plain = HashingWriter::new(self.recipients.seal(HashingWriter::new(file)).map_err(&io)?);
+        match objects::copy(reader, &mut plain, &mut self.progress) {
+            Err(CopyError::Read(error)) => {
                 tracing::warn!(file = hex::encode(id), %error, "a file cannot be read for the backup");
                 return Ok(None);
             }
-            other => other.map_err(|cut| cut.told(temporary, temporary))?,
+            other => other.map_err(|cut| cut.into_error(temporary, temporary))?,
         }
         if sum(plain.hash) != hex::encode(id) {
             return Ok(None);
@@ -122,20 +130,21 @@ impl Copier<'_> {
 
 /// Records in the partition's index that each file is referenced at the given log entry. Returns the files
 /// that have no intact copy on the target.
-pub(super) fn note(shelf: &Shelf, named: &[(Id, u64)]) -> Result<Vec<Id>, BackupError> {
-    shelf.change(|index| {
+pub(super) fn record_references(partition: &Partition, named: &[(Id, u64)]) -> Result<Vec<Id>, BackupError> {
+    partition.change(|index| {
         let mut wanted = Vec::new();
         for (id, at) in named {
-            let line = index.entry(*id).or_insert(Line { named_at: *at, lies: Lies::Wanted });
-            line.named_at = line.named_at.max(*at);
+            let entry =
+                index.entry(*id).or_insert(IndexEntry { referenced_at: *at, state: FileState::Wanted });
+            entry.referenced_at = entry.referenced_at.max(*at);
             // Check only the size here. There are too many files to read for every backup, so the scrub does
             // that.
-            if let Lies::Whole(form) = &line.lies
-                && !shelf.place(id).metadata().is_ok_and(|found| found.len() == form.0)
+            if let FileState::Intact(form) = &entry.state
+                && !partition.file_path(id).metadata().is_ok_and(|found| found.len() == form.0)
             {
-                line.lies = Lies::Damaged(form.clone());
+                entry.state = FileState::Damaged(form.clone());
             }
-            if !line.is_whole() {
+            if !entry.is_intact() {
                 wanted.push(*id);
             }
         }

@@ -2,50 +2,50 @@
 //! verifying that a backup has all its files.
 
 use super::{
-    open,
-    partition::{self, Lies, Shelf},
-    places, referenced,
+    locations, open,
+    partition::{self, FileState, Partition},
+    referenced,
 };
 use crate::backup::{
-    BackupError, Phase, Watch,
+    BackupError, Observer, Phase,
     crypt::Identities,
     manifest::Manifest,
-    objects::{self, Counting, Course, Cut, sum},
+    objects::{self, CopyError, HashingWriter, Progress, sum},
     retention::Pruned,
     target::{Folder, remove},
 };
 use okno_storage::{files::Id, state::StateView};
 use std::{collections::BTreeSet, io};
 
-/// Deletes the files that were last referenced before the oldest of the `staying` backups.
+/// Deletes the files that were last referenced before the oldest of the `retained` backups.
 pub fn prune(
     folder: &Folder,
-    staying: &[&Manifest],
+    retained: &[&Manifest],
     dry_run: bool,
     pruned: &mut Pruned,
-    watch: &dyn Watch,
+    observer: &dyn Observer,
 ) -> Result<(), BackupError> {
     let by_index = |manifest: &&&Manifest| manifest.index;
     let (Some(oldest), Some(newest)) =
-        (staying.iter().min_by_key(by_index), staying.iter().max_by_key(by_index))
+        (retained.iter().min_by_key(by_index), retained.iter().max_by_key(by_index))
     else {
         return Ok(());
     };
-    let (oldest, mut shelves) = (oldest.index, partition::all(folder)?);
+    let (oldest, mut partitions) = (oldest.index, partition::all(folder)?);
     // After a change of recipients, the copies for the old set may be the only ones. Do not prune them until
     // the new set is complete.
-    let current = |shelf: &Shelf| shelf.is_of(&newest.recipients_name);
-    if !shelves.iter().all(current) && !lacking(folder, newest, 1).is_ok_and(|count| count == 0) {
-        shelves.retain(current);
+    let current = |partition: &Partition| partition.is_of(&newest.recipients_name);
+    if !partitions.iter().all(current) && !lacking(folder, newest, 1).is_ok_and(|count| count == 0) {
+        partitions.retain(current);
     }
-    for shelf in shelves {
+    for partition in partitions {
         let mut sweep = |index: &mut partition::Index| {
-            for (id, _) in index.clone().into_iter().filter(|(_, line)| line.named_at < oldest) {
-                watch.step("blob removed")?;
-                let place = shelf.place(&id);
+            for (id, _) in index.clone().into_iter().filter(|(_, entry)| entry.referenced_at < oldest) {
+                observer.step("blob removed")?;
+                let place = partition.file_path(&id);
                 if let Ok(found) = place.metadata() {
                     (pruned.blobs, pruned.bytes) = (pruned.blobs + 1, pruned.bytes + found.len());
-                    watch.progress(Phase::Prune, pruned.objects + pruned.blobs, 0);
+                    observer.progress(Phase::Prune, pruned.objects + pruned.blobs, 0);
                 }
                 if !dry_run {
                     remove(&place)?;
@@ -54,13 +54,13 @@ pub fn prune(
             }
             Ok(())
         };
-        match shelf.index() {
+        match partition.index() {
             // With a damaged index, it is unknown which files are still needed, so skip the partition.
             Err(BackupError::Damaged { .. }) => {}
             index if dry_run => sweep(&mut index?)?,
             index => {
-                if index?.values().any(|line| line.named_at < oldest) {
-                    shelf.change(sweep)?;
+                if index?.values().any(|entry| entry.referenced_at < oldest) {
+                    partition.change(sweep)?;
                 }
             }
         }
@@ -71,38 +71,42 @@ pub fn prune(
 /// Reads every stored file and checks its hash. A damaged file is marked in its partition's index, so that
 /// the next writer that has the file rewrites it. Returns the number of files read and descriptions of any
 /// damage.
-pub fn scrub(folder: &Folder, course: &mut Course<'_>) -> Result<(u64, Vec<String>), BackupError> {
+pub fn scrub(folder: &Folder, progress: &mut Progress<'_>) -> Result<(u64, Vec<String>), BackupError> {
     let (mut count, mut damaged) = (0, Vec::new());
-    for shelf in partition::all(folder)? {
-        let index = match shelf.index() {
+    for partition in partition::all(folder)? {
+        let index = match partition.index() {
             Err(error @ BackupError::Damaged { .. }) => {
                 damaged.push(error.to_string());
                 continue;
             }
             other => other?,
         };
-        for (id, line) in index {
-            let (Lies::Whole(form) | Lies::Damaged(form)) = &line.lies else { continue };
-            (count, course.total) = (count + 1, course.total + form.0);
-            let place = shelf.place(&id);
-            let wrong = match objects::read_stored(&place, course)? {
+        for (id, entry) in index {
+            let (FileState::Intact(form) | FileState::Damaged(form)) = &entry.state else { continue };
+            (count, progress.total) = (count + 1, progress.total + form.0);
+            let place = partition.file_path(&id);
+            let problem = match objects::read_stored(&place, progress)? {
                 Ok(found) if found == *form => None,
                 Ok(_) => Some("does not match its SHA-256 as stored".to_owned()),
                 Err(detail) => Some(detail),
             };
-            if wrong.is_none() && line.is_whole() {
+            if problem.is_none() && entry.is_intact() {
                 continue;
             }
-            let lies = if wrong.is_some() { Lies::Damaged(form.clone()) } else { Lies::Whole(form.clone()) };
+            let state = if problem.is_some() {
+                FileState::Damaged(form.clone())
+            } else {
+                FileState::Intact(form.clone())
+            };
             // The file may have been pruned or rewritten since its index entry was read.
-            let still = shelf.change(|index| {
+            let still = partition.change(|index| {
                 Ok(index
                     .get_mut(&id)
-                    .filter(|now| now.lies == line.lies)
-                    .map(|now| now.lies = lies)
+                    .filter(|now| now.state == entry.state)
+                    .map(|now| now.state = state)
                     .is_some())
             })?;
-            damaged.extend(wrong.filter(|_| still).map(|detail| format!("{}: {detail}", place.display())));
+            damaged.extend(problem.filter(|_| still).map(|detail| format!("{}: {detail}", place.display())));
         }
     }
     Ok((count, damaged))
@@ -113,8 +117,11 @@ pub fn scrub(folder: &Folder, course: &mut Course<'_>) -> Result<(u64, Vec<Strin
 pub fn lacking(folder: &Folder, manifest: &Manifest, limit: usize) -> Result<usize, BackupError> {
     let mut count = 0;
     for first in 0..=u8::MAX {
-        let index = Shelf::of(folder, &manifest.recipients_name, first).index()?;
-        count += index.values().filter(|line| line.named_at == manifest.index && !line.is_whole()).count();
+        let index = Partition::of(folder, &manifest.recipients_name, first).index()?;
+        count += index
+            .values()
+            .filter(|entry| entry.referenced_at == manifest.index && !entry.is_intact())
+            .count();
         if count >= limit {
             break;
         }
@@ -124,7 +131,7 @@ pub fn lacking(folder: &Folder, manifest: &Manifest, limit: usize) -> Result<usi
 
 /// Totals for the files that [`verify`] checked.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Read {
+pub struct VerifiedFiles {
     pub files: u64,
     /// The total plaintext size.
     pub bytes: u64,
@@ -140,31 +147,31 @@ pub fn verify(
     manifest: &Manifest,
     view: &StateView,
     identities: &Identities,
-    course: &mut Course<'_>,
-) -> Result<Read, BackupError> {
-    let mut read = Read::default();
-    let sets = partition::sets(folder)?;
+    progress: &mut Progress<'_>,
+) -> Result<VerifiedFiles, BackupError> {
+    let mut read = VerifiedFiles::default();
+    let sets = partition::recipient_sets(folder)?;
     for first in 0..=u8::MAX {
-        let mut ids: BTreeSet<Id> = referenced::on_shelf(view, first)?.into_iter().collect();
+        let mut ids: BTreeSet<Id> = referenced::in_partition(view, first)?.into_iter().collect();
         let mut wanted = BTreeSet::new();
         for set in &sets {
-            for (id, line) in Shelf::of(folder, set, first).index()? {
-                if line.lies == Lies::Wanted {
+            for (id, entry) in Partition::of(folder, set, first).index()? {
+                if entry.state == FileState::Wanted {
                     wanted.insert(id);
-                } else if line.named_at > manifest.index && *set == manifest.recipients_name {
+                } else if entry.referenced_at > manifest.index && *set == manifest.recipients_name {
                     ids.insert(id);
                 }
             }
         }
         for id in ids {
             let missing = BackupError::damaged(format!("file {}", hex::encode(id)), "is missing");
-            let (places, mut size) = (places(folder, &id)?, Err(missing));
+            let (places, mut size) = (locations(folder, &id)?, Err(missing));
             if places.is_empty() && wanted.contains(&id) {
                 read.lacking += 1;
                 continue;
             }
             for place in places {
-                size = size.or_else(|_| plain_size(&place, &id, identities, course));
+                size = size.or_else(|_| plain_size(&place, &id, identities, progress));
             }
             (read.files, read.bytes) = (read.files + 1, read.bytes + size?);
         }
@@ -176,16 +183,16 @@ fn plain_size(
     place: &std::path::Path,
     id: &Id,
     identities: &Identities,
-    course: &mut Course<'_>,
+    progress: &mut Progress<'_>,
 ) -> Result<u64, BackupError> {
     let damaged = |detail: String| BackupError::damaged(place.display().to_string(), detail);
-    let mut plain = Counting::new(io::sink());
-    match objects::copy(open(place, identities)?, &mut plain, course) {
+    let mut plain = HashingWriter::new(io::sink());
+    match objects::copy(open(place, identities)?, &mut plain, progress) {
         // A decryption failure surfaces as a read error without an OS error code.
-        Err(Cut::Read(error)) if error.raw_os_error().is_none() => {
+        Err(CopyError::Read(error)) if error.raw_os_error().is_none() => {
             Err(damaged(format!("cannot be decrypted: {error}")))
         }
-        Err(cut) => Err(cut.told(place, place)),
+        Err(cut) => Err(cut.into_error(place, place)),
         Ok(()) if sum(plain.hash) == hex::encode(id) => Ok(plain.bytes),
         Ok(()) => Err(damaged("does not match its SHA-256".into())),
     }

@@ -21,7 +21,7 @@ pub mod referenced;
 
 use super::{BackupError, crypt::Identities, target::Folder};
 use okno_storage::files::Id;
-use partition::Shelf;
+use partition::Partition;
 use std::{
     fs::File,
     io::{self, Read},
@@ -30,19 +30,19 @@ use std::{
 
 /// Returns the paths of a file's stored copies, one for each recipient set that it was written for. Works
 /// without the partition indexes.
-pub fn places(folder: &Folder, id: &Id) -> Result<Vec<PathBuf>, BackupError> {
-    let sets = partition::sets(folder)?;
+pub fn locations(folder: &Folder, id: &Id) -> Result<Vec<PathBuf>, BackupError> {
+    let sets = partition::recipient_sets(folder)?;
     Ok(sets
         .iter()
-        .map(|set| Shelf::of(folder, set, id[0]).place(id))
-        .filter(|place| place.is_file())
+        .map(|set| Partition::of(folder, set, id[0]).file_path(id))
+        .filter(|location| location.is_file())
         .collect())
 }
 
-/// Opens one of the [`places`] and returns a reader of its plaintext. The caller must verify the content
+/// Opens one of the [`locations`] and returns a reader of its plaintext. The caller must verify the content
 /// against the file's id.
-pub fn open(place: &std::path::Path, identities: &Identities) -> Result<Box<dyn Read>, BackupError> {
-    let file = io::BufReader::new(File::open(place).map_err(BackupError::io(place))?);
-    let sealed = place.extension().is_some_and(|extension| extension == "age");
-    identities.open(&place.display().to_string(), sealed, file)
+pub fn open(location: &std::path::Path, identities: &Identities) -> Result<Box<dyn Read>, BackupError> {
+    let file = io::BufReader::new(File::open(location).map_err(BackupError::io(location))?);
+    let encrypted = location.extension().is_some_and(|extension| extension == "age");
+    identities.open(&location.display().to_string(), encrypted, file)
 }

@@ -16,8 +16,8 @@
 use crate::backup::{
     BackupError,
     crypt::PLAIN,
-    objects::Form,
-    target::{Folder, make_folder, names, publish},
+    objects::StoredForm,
+    target::{Folder, make_folder, names, write_atomically},
 };
 use okno_storage::files::Id;
 use sha2::{Digest, Sha256};
@@ -36,51 +36,52 @@ const INDEX_BYTES_MAX: u64 = 64 * 1024 * 1024;
 
 /// The state of one file on the target.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Lies {
+pub enum FileState {
     /// The file is needed but not stored yet, because the node did not have it or was interrupted.
     Wanted,
-    Whole(Form),
+    Intact(StoredForm),
     /// The file was written in this form, but the stored bytes no longer match it.
-    Damaged(Form),
+    Damaged(StoredForm),
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Line {
+pub struct IndexEntry {
     /// The last log index at which the file was known to be referenced.
-    pub named_at: u64,
-    pub lies: Lies,
+    pub referenced_at: u64,
+    pub state: FileState,
 }
 
-impl Line {
-    pub const fn is_whole(&self) -> bool {
-        matches!(self.lies, Lies::Whole(_))
+impl IndexEntry {
+    pub const fn is_intact(&self) -> bool {
+        matches!(self.state, FileState::Intact(_))
     }
 }
 
-pub type Index = BTreeMap<Id, Line>;
+pub type Index = BTreeMap<Id, IndexEntry>;
 
-pub struct Shelf {
+pub struct Partition {
     path: PathBuf,
-    sealed: bool,
+    encrypted: bool,
 }
 
 /// Returns the names of the recipient sets for which files have been written.
-pub fn sets(folder: &Folder) -> Result<Vec<String>, BackupError> {
+pub fn recipient_sets(folder: &Folder) -> Result<Vec<String>, BackupError> {
     let mut all = names(&folder.files())?;
     all.retain(|name| folder.files().join(name).is_dir());
     Ok(all)
 }
 
 /// Returns every existing partition of every recipient set.
-pub fn all(folder: &Folder) -> Result<Vec<Shelf>, BackupError> {
-    let sets = sets(folder)?;
-    let shelves = sets.iter().flat_map(|set| (0..=u8::MAX).map(move |first| Shelf::of(folder, set, first)));
-    Ok(shelves.filter(|shelf| shelf.path.is_dir()).collect())
+pub fn all(folder: &Folder) -> Result<Vec<Partition>, BackupError> {
+    let sets = recipient_sets(folder)?;
+    let partitions =
+        sets.iter().flat_map(|set| (0..=u8::MAX).map(move |first| Partition::of(folder, set, first)));
+    Ok(partitions.filter(|partition| partition.path.is_dir()).collect())
 }
 
-impl Shelf {
+impl Partition {
     pub fn of(folder: &Folder, set: &str, first: u8) -> Self {
-        Self { path: folder.files().join(set).join(hex::encode([first])), sealed: set != PLAIN }
+        Self { path: folder.files().join(set).join(hex::encode([first])), encrypted: set != PLAIN }
     }
 
     pub fn is_of(&self, set: &str) -> bool {
@@ -91,8 +92,8 @@ impl Shelf {
         &self.path
     }
 
-    pub fn place(&self, id: &Id) -> PathBuf {
-        self.path.join(format!("{}{}", hex::encode(id), if self.sealed { ".age" } else { "" }))
+    pub fn file_path(&self, id: &Id) -> PathBuf {
+        self.path.join(format!("{}{}", hex::encode(id), if self.encrypted { ".age" } else { "" }))
     }
 
     /// Reads the partition's index. A missing index counts as empty.
@@ -130,7 +131,11 @@ impl Shelf {
         let mut index = before.clone().unwrap_or_default();
         let changed = change(&mut index)?;
         if before.as_ref() != Some(&index) {
-            publish(&self.path.join(".index.new"), &self.path.join(INDEX), encode(&index).as_bytes())?;
+            write_atomically(
+                &self.path.join(".index.new"),
+                &self.path.join(INDEX),
+                encode(&index).as_bytes(),
+            )?;
         }
         Ok(changed)
     }
@@ -138,14 +143,14 @@ impl Shelf {
 
 fn encode(index: &Index) -> String {
     let mut text = String::new();
-    for (id, Line { named_at, lies }) in index {
-        let lies = match lies {
-            Lies::Wanted => "wanted".to_owned(),
-            Lies::Whole((size, sum)) => format!("whole {size} {sum}"),
-            Lies::Damaged((size, sum)) => format!("damaged {size} {sum}"),
+    for (id, IndexEntry { referenced_at, state }) in index {
+        let state = match state {
+            FileState::Wanted => "wanted".to_owned(),
+            FileState::Intact((size, sum)) => format!("whole {size} {sum}"),
+            FileState::Damaged((size, sum)) => format!("damaged {size} {sum}"),
         };
         // Writing to a `String` cannot fail.
-        let _ = writeln!(text, "{} {named_at} {lies}", hex::encode(id));
+        let _ = writeln!(text, "{} {referenced_at} {state}", hex::encode(id));
     }
     let sum = hex::encode(Sha256::digest(&text));
     text + &sum + "\n"
@@ -157,17 +162,17 @@ fn decode(bytes: &[u8]) -> Option<Index> {
         return None;
     }
     let line = |text: &str| {
-        let mut words = text.split(' ');
-        let id = hex::decode(words.next()?).ok()?.try_into().ok()?;
-        let (named_at, state) = (words.next()?.parse().ok()?, words.next()?);
-        let mut form = || Some((words.next()?.parse().ok()?, words.next()?.to_owned()));
+        let mut fields = text.split(' ');
+        let id = hex::decode(fields.next()?).ok()?.try_into().ok()?;
+        let (referenced_at, state) = (fields.next()?.parse().ok()?, fields.next()?);
+        let mut form = || Some((fields.next()?.parse().ok()?, fields.next()?.to_owned()));
         let lies = match state {
-            "wanted" => Lies::Wanted,
-            "whole" => Lies::Whole(form()?),
-            "damaged" => Lies::Damaged(form()?),
+            "wanted" => FileState::Wanted,
+            "whole" => FileState::Intact(form()?),
+            "damaged" => FileState::Damaged(form()?),
             _ => return None,
         };
-        Some((id, Line { named_at, lies }))
+        Some((id, IndexEntry { referenced_at, state: lies }))
     };
     std::str::from_utf8(lines).ok()?.lines().map(line).collect()
 }

@@ -20,7 +20,7 @@ fn key(bytes: &[u8]) -> EntityKey {
     EntityKey::parse(&format!("{KIND}/{}", hex::encode(bytes))).expect("1 to 32 bytes make a key")
 }
 
-pub fn is(view: &StateView, id: &Id) -> Result<bool, StorageError> {
+pub fn contains(view: &StateView, id: &Id) -> Result<bool, StorageError> {
     Ok(view.row(TABLE, &[], &key(id))?.is_some())
 }
 
@@ -31,20 +31,20 @@ pub fn touched_at(view: &StateView, id: &Id) -> Result<u64, StorageError> {
 
 /// Returns up to `limit` referenced files with ids greater than `after`, in id order.
 pub fn page(view: &StateView, after: Option<&Id>, limit: usize) -> Result<Vec<Id>, StorageError> {
-    behind(view, after.map(|id| key(id)), limit)
+    ids_after(view, after.map(|id| key(id)), limit)
 }
 
-fn behind(view: &StateView, after: Option<EntityKey>, limit: usize) -> Result<Vec<Id>, StorageError> {
+fn ids_after(view: &StateView, after: Option<EntityKey>, limit: usize) -> Result<Vec<Id>, StorageError> {
     let rows = view.rows(TABLE, &[], &[], after.as_ref().map(|entity| (&[][..], entity)), limit)?;
     Ok(rows.iter().filter_map(|(_, entity)| id_of(entity)).collect())
 }
 
 /// Returns the referenced files whose ids start with the byte `first`.
-pub fn on_shelf(view: &StateView, first: u8) -> Result<Vec<Id>, StorageError> {
+pub fn in_partition(view: &StateView, first: u8) -> Result<Vec<Id>, StorageError> {
     let (mut found, mut after) = (Vec::new(), key(&[first]));
     loop {
         let before = found.len();
-        found.extend(behind(view, Some(after), PAGE)?.into_iter().take_while(|id| id[0] == first));
+        found.extend(ids_after(view, Some(after), PAGE)?.into_iter().take_while(|id| id[0] == first));
         match found.last() {
             Some(last) if found.len() - before == PAGE => after = key(last),
             _ => return Ok(found),
@@ -53,7 +53,7 @@ pub fn on_shelf(view: &StateView, first: u8) -> Result<Vec<Id>, StorageError> {
 }
 
 /// Calls `visit` for every referenced file, in id order.
-pub fn each(view: &StateView, mut visit: impl FnMut(&Id)) -> Result<(), StorageError> {
+pub fn for_each(view: &StateView, mut visit: impl FnMut(&Id)) -> Result<(), StorageError> {
     let mut after = None;
     loop {
         let ids = page(view, after.as_ref(), PAGE)?;

@@ -9,23 +9,23 @@
 //! acquires it first checks whether the work has been done in the meantime. A node without a target never
 //! takes part, and nodes with separate targets each maintain their own.
 //!
-//! The tasks block and run on four dedicated threads ([`Keeper::keep_backups`], [`Keeper::keep_archive`],
-//! [`Keeper::keep_files`], [`Keeper::keep_scrubbed`]). A hung target therefore delays nothing else, and the
+//! The tasks block and run on four dedicated threads ([`BackupTasks::run_backups`], [`BackupTasks::run_archive`],
+//! [`BackupTasks::run_file_archive`], [`BackupTasks::run_scrubs`]). A hung target therefore delays nothing else, and the
 //! process exits without waiting for these threads.
 
 mod files;
 
 use super::{
-    BackupError, Phase, Watch,
-    archive::{self, Archiver, LogSource, Turn},
+    BackupError, Observer, Phase,
+    archive::{self, ArchiveStatus, Archiver, LogSource},
     crypt::Recipients,
     manifest::{self, Manifest},
     now_ms,
-    objects::Stored,
+    objects::StoredForms,
     retention::{self, Pruned},
-    scrub::{self, Damage, Scrubbed},
+    scrub::{self, Damage, ScrubRecord},
     settings::BackupSection,
-    take::{Facts, Options, Source, take},
+    take::{BackupInfo, Options, Source, take},
     target::{Folder, Target, Work},
     throttle,
 };
@@ -45,15 +45,15 @@ pub const AGE_MAX: Duration = Duration::from_secs(24 * 3_600);
 /// The archive lag above which an alarm is raised. The promised lag is 10 s.
 pub const LAG_MAX: Duration = Duration::from_secs(30);
 /// The interval at which a node checks whether a backup is due.
-const LOOK_EVERY: Duration = Duration::from_secs(5);
-/// The extra delay per rank before a node takes a due backup, and (`ARCHIVE_PATIENCE`) before it takes over
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// The extra delay per rank before a node takes a due backup, and (`ARCHIVE_RANK_DELAY`) before it takes over
 /// an archive that has no writer.
-const BACKUP_PATIENCE: Duration = Duration::from_secs(120);
-const ARCHIVE_PATIENCE: Duration = Duration::from_secs(4);
+const BACKUP_RANK_DELAY: Duration = Duration::from_secs(120);
+const ARCHIVE_RANK_DELAY: Duration = Duration::from_secs(4);
 /// The pause after a failed backup, and between backups taken because the archive has a gap.
 const RETRY_AFTER: Duration = Duration::from_secs(60);
 /// The interval at which a node checks whether a scrub is due. It is also the pause after a failed scrub.
-const SCRUB_LOOK_EVERY: Duration = Duration::from_secs(600);
+const SCRUB_CHECK_INTERVAL: Duration = Duration::from_secs(600);
 /// The time limit for copying files during a backup, if the archive can copy the rest later. Copying all
 /// files to a new target may take days, and the database must not be without a backup and an archive for that
 /// long.
@@ -61,7 +61,7 @@ const FILES_WITHIN: Duration = Duration::from_secs(600);
 
 /// This node's view of the cluster's members, from which it computes its [`rank`].
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Sight {
+pub struct MemberView {
     pub own: u64,
     pub leader: Option<u64>,
     /// The members that this node is connected to, including itself.
@@ -70,17 +70,17 @@ pub struct Sight {
 
 /// Returns this node's position in the order in which nodes take on backup work, starting at 0. Returns
 /// `None` if there is no leader, in which case no work is started.
-pub fn rank(sight: &Sight) -> Option<u32> {
-    let leader = sight.leader?;
-    let mut order: Vec<u64> = sight.connected.clone();
+pub fn rank(member_view: &MemberView) -> Option<u32> {
+    let leader = member_view.leader?;
+    let mut order: Vec<u64> = member_view.connected.clone();
     order.sort_by_key(|id| (*id == leader, *id));
     order.dedup();
-    order.iter().position(|id| *id == sight.own).and_then(|place| u32::try_from(place).ok())
+    order.iter().position(|id| *id == member_view.own).and_then(|position| u32::try_from(position).ok())
 }
 
 /// The alarms that the backup tasks can raise on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Trouble {
+pub enum BackupAlarm {
     Target,
     Failed,
     Overdue,
@@ -92,8 +92,8 @@ pub enum Trouble {
 pub trait Node: LogSource + Source {
     fn cluster(&self) -> Uuid;
     fn generation(&self) -> u64;
-    fn sight(&self) -> Sight;
-    fn facts(&self) -> Facts;
+    fn member_view(&self) -> MemberView;
+    fn info(&self) -> BackupInfo;
     /// Returns the node's data directory.
     fn data(&self) -> PathBuf;
     /// Returns the node's store of files outside the log, or `None` while it is unavailable.
@@ -102,9 +102,9 @@ pub trait Node: LogSource + Source {
     fn view(&self) -> StateView;
     /// Asks the node to retain the log after the index `behind`, as far as space allows, because it is not
     /// archived yet.
-    fn keep_log(&self, behind: u64);
+    fn retain_log(&self, behind: u64);
     /// Raises an alarm with the given reason, or clears it if the reason is `None`.
-    fn trouble(&self, trouble: Trouble, reason: Option<String>);
+    fn alarm(&self, trouble: BackupAlarm, reason: Option<String>);
 }
 
 /// The current values of the backup metrics.
@@ -144,14 +144,14 @@ struct State {
     /// The last time at which the archive contained everything that this node had applied.
     caught_up: Option<Instant>,
     archiving: bool,
-    scrubbed: Option<Scrubbed>,
+    scrubbed: Option<ScrubRecord>,
     /// The reason why the file archive is lagging, if this node writes it and it is.
     files_behind: Option<String>,
     /// The last time at which the newest backup was found to be missing files.
-    lacked: Option<Instant>,
+    missing_files_at: Option<Instant>,
 }
 
-pub struct Keeper<N> {
+pub struct BackupTasks<N> {
     pub node: N,
     settings: BackupSection,
     recipients: Recipients,
@@ -161,32 +161,32 @@ pub struct Keeper<N> {
     wake: (Mutex<()>, Condvar),
 }
 
-/// A [`Watch`] that cancels the operation when the node stops, and forwards everything else to `beside`.
-struct Stopping<'a> {
+/// A [`Observer`] that cancels the operation when the node stops, and forwards everything else to `inner`.
+struct Cancellable<'a> {
     stop: &'a AtomicBool,
-    beside: &'a dyn Watch,
+    inner: &'a dyn Observer,
 }
 
-impl Watch for Stopping<'_> {
+impl Observer for Cancellable<'_> {
     fn step(&self, step: &'static str) -> Result<(), BackupError> {
         if self.stop.load(Ordering::Relaxed) {
             return Err(BackupError::Stopped);
         }
-        self.beside.step(step)
+        self.inner.step(step)
     }
     fn progress(&self, phase: Phase, done: u64, total: u64) {
-        self.beside.progress(phase, done, total);
+        self.inner.progress(phase, done, total);
     }
 }
 
-impl<N: Node> Keeper<N> {
+impl<N: Node> BackupTasks<N> {
     pub fn new(node: N, settings: BackupSection) -> Result<Arc<Self>, BackupError> {
         let recipients = Recipients::parse(&settings.recipients)?;
         let applied = node.applied();
         if settings.archive {
             // Retain the log from the start, so that the entries after the first backup still exist when it
             // completes.
-            node.keep_log(applied);
+            node.retain_log(applied);
         }
         Ok(Arc::new(Self {
             node,
@@ -241,21 +241,21 @@ impl<N: Node> Keeper<N> {
     }
 
     /// Takes backups whenever they are due, until stopped.
-    pub fn keep_backups(&self) {
-        throttle::be_humble();
-        while self.pause(LOOK_EVERY.min(self.settings.every / 4)) {
-            self.look();
+    pub fn run_backups(&self) {
+        throttle::lower_priority();
+        while self.pause(CHECK_INTERVAL.min(self.settings.every / 4)) {
+            self.check();
         }
     }
 
     /// Runs one check: reads the target's state, updates the alarms, and takes a backup if one is due on this
     /// node.
-    pub fn look(&self) {
+    pub fn check(&self) {
         let folder = match self.folder() {
             Ok(folder) => folder,
             Err(error) => {
-                self.node.trouble(Trouble::Target, Some(error.to_string()));
-                self.tell_age();
+                self.node.alarm(BackupAlarm::Target, Some(error.to_string()));
+                self.update_age_alarm();
                 return;
             }
         };
@@ -269,24 +269,24 @@ impl<N: Node> Keeper<N> {
                 self.settings.target.display()
             )
         });
-        self.node.trouble(Trouble::Target, warning);
+        self.node.alarm(BackupAlarm::Target, warning);
         if let Err(error) = self.refresh(&folder) {
-            self.node.trouble(Trouble::Target, Some(error.to_string()));
+            self.node.alarm(BackupAlarm::Target, Some(error.to_string()));
         }
-        self.tell_age();
-        if self.state().lacked.is_some_and(|found| found.elapsed() >= RETRY_AFTER) {
-            self.tell_lacking(&folder);
+        self.update_age_alarm();
+        if self.state().missing_files_at.is_some_and(|found| found.elapsed() >= RETRY_AFTER) {
+            self.update_missing_files_alarm(&folder);
         }
         if !self.is_due() {
             return;
         }
         let known = self.state().newest.as_ref().map(|m| m.id.clone()).unwrap_or_default();
         self.state().tried = Some(Instant::now());
-        match self.run(&folder, Some(&known), &super::Silent) {
+        match self.run(&folder, Some(&known), &super::NoObserver) {
             Ok(_) | Err(BackupError::Busy { .. } | BackupError::Stopped) => {}
             Err(error) => tracing::error!(%error, "the backup that was due failed"),
         }
-        self.tell_age();
+        self.update_age_alarm();
     }
 
     /// Loads the newest readable manifest from the target, so that it is known even after the node restarts.
@@ -310,7 +310,7 @@ impl<N: Node> Keeper<N> {
         Duration::from_millis(u64::try_from(now_ms() - newest.created_ms).unwrap_or_default())
     }
 
-    fn tell_age(&self) {
+    fn update_age_alarm(&self) {
         let newest = self.state().newest.clone();
         let reason = match newest {
             Some(newest) if Self::age(&newest) > AGE_MAX => {
@@ -320,27 +320,27 @@ impl<N: Node> Keeper<N> {
             None if self.begun.elapsed() > AGE_MAX => Some("there is no backup".to_owned()),
             Some(_) | None => None,
         };
-        self.node.trouble(Trouble::Overdue, reason);
+        self.node.alarm(BackupAlarm::Overdue, reason);
     }
 
     fn is_due(&self) -> bool {
-        let Some(rank) = rank(&self.node.sight()) else { return false };
+        let Some(rank) = rank(&self.node.member_view()) else { return false };
         let state = self.state();
         if state.tried.is_some_and(|tried| tried.elapsed() < RETRY_AFTER.min(self.settings.every)) {
             return false;
         }
-        let patience = BACKUP_PATIENCE.min(self.settings.every) * rank;
+        let delay = BACKUP_RANK_DELAY.min(self.settings.every) * rank;
         match &state.newest {
-            None => self.begun.elapsed() >= patience,
+            None => self.begun.elapsed() >= delay,
             Some(_) if state.gap.is_some() => true,
-            Some(newest) => Self::age(newest) >= self.settings.every + patience,
+            Some(newest) => Self::age(newest) >= self.settings.every + delay,
         }
     }
 
     /// Takes a backup immediately, on an operator's request.
-    pub fn create(&self, watch: &dyn Watch) -> Result<Manifest, BackupError> {
+    pub fn create(&self, observer: &dyn Observer) -> Result<Manifest, BackupError> {
         let folder = self.folder()?;
-        match self.run(&folder, None, watch)? {
+        match self.run(&folder, None, observer)? {
             Some(manifest) => Ok(manifest),
             None => Err(BackupError::Stopped),
         }
@@ -355,12 +355,12 @@ impl<N: Node> Keeper<N> {
         &self,
         folder: &Folder,
         unless_newer: Option<&str>,
-        watch: &dyn Watch,
+        observer: &dyn Observer,
     ) -> Result<Option<Manifest>, BackupError> {
-        let watch = Stopping { stop: &self.stop, beside: watch };
-        let facts = self.node.facts();
-        let holder = format!("node {}, process {}", facts.node, std::process::id());
-        let mut held = folder.take_on(Work::Backup, &holder)?;
+        let observer = Cancellable { stop: &self.stop, inner: observer };
+        let info = self.node.info();
+        let holder = format!("node {}, process {}", info.node, std::process::id());
+        let mut lock = folder.lock_exclusive(Work::Backup, &holder)?;
         if let Some(known) = unless_newer {
             let newest = super::target::names(&folder.backups())?.pop();
             if newest.is_some_and(|newest| newest.as_str() > known) {
@@ -372,7 +372,7 @@ impl<N: Node> Keeper<N> {
         let (rate, store) = (self.settings.rate.as_u64(), self.node.store());
         let files_within = if self.settings.archive { FILES_WITHIN } else { Duration::MAX };
         let options = Options { recipients: &self.recipients, rate, work: &work, store, files_within };
-        let taken = take(folder, &mut held, &self.node, &facts, &options, &watch);
+        let taken = take(folder, &mut lock, &self.node, &info, &options, &observer);
         let mut state = self.state();
         match &taken {
             Ok(manifest) => {
@@ -389,8 +389,8 @@ impl<N: Node> Keeper<N> {
                 state.tried = None;
                 state.newest = Some(manifest.clone());
                 drop(state);
-                self.tell_lacking(folder);
-                match retention::prune(folder, &held, &self.settings.policy(), false, &watch) {
+                self.update_missing_files_alarm(folder);
+                match retention::prune(folder, &lock, &self.settings.policy(), false, &observer) {
                     Ok(pruned) if pruned == Pruned::default() => {}
                     Ok(pruned) => tracing::info!(?pruned, "backups pruned"),
                     // The backup itself succeeded, and the next one will prune.
@@ -400,36 +400,36 @@ impl<N: Node> Keeper<N> {
             Err(BackupError::Stopped) => {}
             Err(error) => {
                 state.failed += 1;
-                state.lacked = None;
+                state.missing_files_at = None;
                 state.tried = Some(Instant::now());
                 drop(state);
-                self.node.trouble(Trouble::Failed, Some(error.to_string()));
+                self.node.alarm(BackupAlarm::Failed, Some(error.to_string()));
             }
         }
         taken.map(Some)
     }
 
     /// Scrubs the target whenever a scrub is due, until stopped.
-    pub fn keep_scrubbed(&self) {
+    pub fn run_scrubs(&self) {
         if self.settings.scrub_every.is_zero() {
             return;
         }
-        throttle::be_humble();
-        while self.pause(SCRUB_LOOK_EVERY.min(self.settings.scrub_every / 4)) {
-            self.scrub_turn(&super::Silent);
+        throttle::lower_priority();
+        while self.pause(SCRUB_CHECK_INTERVAL.min(self.settings.scrub_every / 4)) {
+            self.scrub_turn(&super::NoObserver);
         }
     }
 
     /// Runs one check: reads the last scrub's record, and scrubs if one is due and this node has rank 0. Two
     /// nodes may scrub at the same time, which only duplicates reads.
-    pub fn scrub_turn(&self, watch: &dyn Watch) {
+    pub fn scrub_turn(&self, observer: &dyn Observer) {
         // An unavailable target has its own alarm.
         let Ok(folder) = self.folder() else { return };
         let known = scrub::last(&folder);
         let due = scrub::due_in(known.as_ref(), self.settings.scrub_every, now_ms()).is_zero();
-        let found = if due && rank(&self.node.sight()) == Some(0) && self.state().newest.is_some() {
-            let watch = Stopping { stop: &self.stop, beside: watch };
-            match scrub::scrub(&folder, self.settings.rate.as_u64(), &watch) {
+        let found = if due && rank(&self.node.member_view()) == Some(0) && self.state().newest.is_some() {
+            let observer = Cancellable { stop: &self.stop, inner: observer };
+            match scrub::scrub(&folder, self.settings.rate.as_u64(), &observer) {
                 Ok(found) => {
                     tracing::info!(found.files, found.bytes, found.damaged, "the backups were read again");
                     Some(found)
@@ -443,12 +443,12 @@ impl<N: Node> Keeper<N> {
         } else {
             known
         };
-        self.node.trouble(Trouble::Damaged, found.as_ref().and_then(Scrubbed::trouble));
+        self.node.alarm(BackupAlarm::Damaged, found.as_ref().and_then(ScrubRecord::alarm_text));
         self.state().scrubbed = found;
     }
 
     /// Archives the log until stopped.
-    pub fn keep_archive(&self) {
+    pub fn run_archive(&self) {
         if !self.settings.archive {
             return;
         }
@@ -462,28 +462,28 @@ impl<N: Node> Keeper<N> {
     /// Runs one archive cycle: appends to the archive if this node holds its lock, or takes the archive over
     /// if its rank says so. `led` remembers whether the node was the leader in the previous cycle.
     pub fn archive_turn(&self, writer: &mut Option<Archiver>, led: &mut bool) {
-        let sight = self.node.sight();
-        let leads = sight.leader == Some(sight.own);
+        let member_view = self.node.member_view();
+        let leads = member_view.leader == Some(member_view.own);
         // A new leader gives the archive up, to spare its CPU and disk, and takes it back only if no other node writes it.
-        if leads && !*led && sight.connected.len() > 1 {
+        if leads && !*led && member_view.connected.len() > 1 {
             *writer = None;
         }
         *led = leads;
         let before = Instant::now();
-        let outcome = self.write_archive(writer, &sight);
+        let outcome = self.write_archive(writer, &member_view);
         let mut state = self.state();
         state.archiving = writer.is_some();
         match outcome {
-            Ok(Some(Turn::Caught(index))) => {
+            Ok(Some(ArchiveStatus::CaughtUp(index))) => {
                 (state.archived, state.caught_up) = (index, Some(before));
             }
-            Ok(Some(Turn::Gap { archived, detail })) => {
+            Ok(Some(ArchiveStatus::Gap { archived, detail })) => {
                 state.archived = archived;
                 tracing::warn!(archived, detail, "the archive goes on behind a new backup");
                 state.gap = Some(detail);
             }
-            Ok(Some(Turn::Behind { archived })) => state.archived = archived,
-            Ok(Some(Turn::NoBackup) | None) => {}
+            Ok(Some(ArchiveStatus::Behind { archived })) => state.archived = archived,
+            Ok(Some(ArchiveStatus::NoBackup) | None) => {}
             Err(error) => {
                 *writer = None;
                 state.archiving = false;
@@ -491,16 +491,16 @@ impl<N: Node> Keeper<N> {
             }
         }
         let lag = self.lag(&state);
-        let behind = match state.archived {
+        let after = match state.archived {
             0 => state.unarchived,
             archived => archived,
         };
         let files_behind = state.files_behind.clone();
         drop(state);
         // Every node retains the unarchived log, because any of them may have to take over the archive.
-        self.node.keep_log(behind);
+        self.node.retain_log(after);
         let reason = (lag > LAG_MAX).then(|| format!("nothing was archived for {} s", lag.as_secs()));
-        self.node.trouble(Trouble::ArchiveBehind, reason.or(files_behind));
+        self.node.alarm(BackupAlarm::ArchiveBehind, reason.or(files_behind));
     }
 
     /// Appends to the archive, first acquiring its lock if this node should take over. Returns `None` if this
@@ -508,10 +508,10 @@ impl<N: Node> Keeper<N> {
     fn write_archive(
         &self,
         writer: &mut Option<Archiver>,
-        sight: &Sight,
-    ) -> Result<Option<Turn>, BackupError> {
+        member_view: &MemberView,
+    ) -> Result<Option<ArchiveStatus>, BackupError> {
         let folder = self.folder()?;
-        let watch = Stopping { stop: &self.stop, beside: &super::Silent };
+        let observer = Cancellable { stop: &self.stop, inner: &super::NoObserver };
         if writer.is_none() {
             let generation = self.node.generation();
             // If the archive has grown, or covers everything applied here, another node is writing it.
@@ -526,21 +526,21 @@ impl<N: Node> Keeper<N> {
                 }
                 grown || archived >= applied
             };
-            let Some(rank) = rank(sight) else { return Ok(None) };
-            if rank > 0 && (reaches || self.lag(&self.state()) < ARCHIVE_PATIENCE * rank) {
+            let Some(rank) = rank(member_view) else { return Ok(None) };
+            if rank > 0 && (reaches || self.lag(&self.state()) < ARCHIVE_RANK_DELAY * rank) {
                 return Ok(None);
             }
-            let holder = format!("node {}, process {}", sight.own, std::process::id());
-            match folder.take_on(Work::Archive, &holder) {
-                Ok(held) => {
-                    *writer = Some(Archiver::new(folder, generation, self.recipients.clone(), held));
+            let holder = format!("node {}, process {}", member_view.own, std::process::id());
+            match folder.lock_exclusive(Work::Archive, &holder) {
+                Ok(lock) => {
+                    *writer = Some(Archiver::new(folder, generation, self.recipients.clone(), lock));
                 }
                 Err(BackupError::Busy { .. }) => return Ok(None),
                 Err(error) => return Err(error),
             }
         }
         match writer {
-            Some(writer) => writer.turn(&self.node, &watch).map(Some),
+            Some(writer) => writer.turn(&self.node, &observer).map(Some),
             None => Ok(None),
         }
     }
@@ -558,19 +558,19 @@ impl<N: Node> Keeper<N> {
     #[expect(clippy::type_complexity, reason = "one list, made here and shown at once")]
     pub fn list(
         &self,
-    ) -> Result<Vec<(String, Result<(Manifest, retention::State), BackupError>)>, BackupError> {
+    ) -> Result<Vec<(String, Result<(Manifest, retention::BackupState), BackupError>)>, BackupError> {
         let folder = Target::open(&self.settings.target)?.folder(self.node.cluster());
         let listed = manifest::list(&folder)?;
-        let stored = Stored::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
+        let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
         let damage = Damage::on(&folder);
         Ok(listed
             .into_iter()
             .map(|(id, manifest)| {
-                let told = manifest.map(|manifest| {
+                let listed_backup = manifest.map(|manifest| {
                     let state = retention::state(&folder, &manifest, &stored, &damage);
                     (manifest, state)
                 });
-                (id, told)
+                (id, listed_backup)
             })
             .collect())
     }
@@ -579,7 +579,7 @@ impl<N: Node> Keeper<N> {
         &self.settings.target
     }
 
-    pub fn figures(&self) -> Figures {
+    pub fn metrics(&self) -> Figures {
         let state = self.state();
         let newest = state.newest.as_ref();
         Figures {
@@ -604,7 +604,8 @@ mod tests {
 
     #[test]
     fn followers_come_first_in_order_of_their_ids() {
-        let at = |own, leader, connected: &[u64]| rank(&Sight { own, leader, connected: connected.to_vec() });
+        let at =
+            |own, leader, connected: &[u64]| rank(&MemberView { own, leader, connected: connected.to_vec() });
         assert_eq!(at(1, Some(1), &[1, 2, 3]), Some(2), "the leader is last");
         assert_eq!(at(2, Some(1), &[3, 1, 2]), Some(0));
         assert_eq!(at(3, Some(1), &[1, 2, 3]), Some(1));

@@ -4,10 +4,10 @@
 use super::*;
 use crate::backup::{
     Phase,
-    files::{self, copy::Copier, follow::Follower, maintenance, referenced},
-    objects::Course,
+    files::{self, copy::Copier, follow::FileArchiver, maintenance, referenced},
+    objects::Progress,
     scrub::scrub,
-    throttle::Pace,
+    throttle::Throttle,
 };
 use okno_storage::{commit::RowChange, files::Id};
 use sha2::{Digest, Sha256};
@@ -40,22 +40,28 @@ impl Node {
     }
 }
 
-impl Room {
+impl Fixture {
     /// Runs the file archive for `turns` cycles and returns the log index reached.
-    fn follow(&self, follower: &mut Follower, turns: usize) -> u64 {
+    fn follow(&self, archiver: &mut FileArchiver, turns: usize) -> u64 {
         let folder = self.folder();
-        let mut held = folder.take_on(Work::Files, "test").expect("free");
+        let mut lock = folder.lock_exclusive(Work::Files, "test").expect("free");
         let backup = manifest::readable(&folder).expect("listed").pop().expect("a backup").index;
-        let course = Course { watch: &Silent, pace: Pace::new(0), phase: Phase::Blobs, done: 0, total: 0 };
+        let progress = Progress {
+            observer: &NoObserver,
+            throttle: Throttle::new(0),
+            phase: Phase::Blobs,
+            done: 0,
+            total: 0,
+        };
         let (recipients, store) = (&self.recipients, Some(&self.node.files));
-        let mut copier = Copier { folder: &folder, held: &mut held, recipients, store, course };
+        let mut copier = Copier { folder: &folder, lock: &mut lock, recipients, store, progress };
         let mut turn =
-            || follower.turn(|| self.node.state.reader().view(), backup, &mut copier).expect("archived");
+            || archiver.turn(|| self.node.state.reader().view(), backup, &mut copier).expect("archived");
         (0..turns).fold(0, |_, _| turn())
     }
 
     fn place(&self, id: &Id) -> Option<PathBuf> {
-        files::places(&self.folder(), id).expect("listed").pop()
+        files::locations(&self.folder(), id).expect("listed").pop()
     }
 
     fn text(&self, id: &Id) -> Option<String> {
@@ -69,117 +75,118 @@ impl Room {
 
     fn keep_last(&self, last: usize, dry_run: bool) -> u64 {
         let folder = self.folder();
-        let held = folder.take_on(Work::Backup, "test").expect("free");
+        let lock = folder.lock_exclusive(Work::Backup, "test").expect("free");
         let policy = Policy { last, daily: 0, weekly: 0, monthly: 0 };
-        prune(&folder, &held, &policy, dry_run, &Silent).expect("pruned").blobs
+        prune(&folder, &lock, &policy, dry_run, &NoObserver).expect("pruned").blobs
     }
 }
 
 #[test]
 fn a_file_is_written_once_and_stays_while_any_moment_needs_it() {
     for sealed in [false, true] {
-        let mut room = Room::new(sealed);
-        let (lasting, early) = (room.node.upload("lasting"), room.node.upload("early"));
-        room.take();
-        let written =
-            |room: &Room| room.place(&lasting).and_then(|place| place.metadata().ok()?.modified().ok());
-        let first = written(&room).expect("it lies there");
-        room.node.remove(&early);
-        room.take();
-        // This file exists only between two backups, so no backup references it.
-        let between = room.node.upload("between");
-        assert_eq!(room.follow(&mut Follower::default(), 1), room.node.index());
-        room.node.remove(&between);
-        let third = room.take();
-        let late = room.node.upload("late");
-        room.follow(&mut Follower::default(), 1);
-        assert_eq!(written(&room), Some(first));
-        assert_eq!(
-            room.verify(&third.id).expect("whole").blobs,
-            maintenance::Read { files: 2, bytes: 11, lacking: 0 }
-        );
-        assert_eq!(room.restore(Until::Backup, "out").expect("restored").blobs, 1);
-
-        let left = |room: &Room| {
-            [lasting, early, between, late].iter().filter_map(|id| room.text(id)).collect::<Vec<_>>()
+        let mut fixture = Fixture::new(sealed);
+        let (lasting, early) = (fixture.node.upload("lasting"), fixture.node.upload("early"));
+        fixture.take();
+        let written = |fixture: &Fixture| {
+            fixture.place(&lasting).and_then(|place| place.metadata().ok()?.modified().ok())
         };
-        assert_eq!((room.keep_last(3, false), room.keep_last(1, true)), (0, 2));
-        assert_eq!(left(&room), ["lasting", "early", "between", "late"]);
-        assert_eq!(room.keep_last(2, false), 1);
-        assert_eq!(left(&room), ["lasting", "between", "late"]);
-        assert_eq!(room.keep_last(1, false), 1);
-        assert_eq!(left(&room), ["lasting", "late"]);
-        room.verify(&third.id).expect("whole");
+        let first = written(&fixture).expect("it lies there");
+        fixture.node.remove(&early);
+        fixture.take();
+        // This file exists only between two backups, so no backup references it.
+        let between = fixture.node.upload("between");
+        assert_eq!(fixture.follow(&mut FileArchiver::default(), 1), fixture.node.index());
+        fixture.node.remove(&between);
+        let third = fixture.take();
+        let late = fixture.node.upload("late");
+        fixture.follow(&mut FileArchiver::default(), 1);
+        assert_eq!(written(&fixture), Some(first));
+        assert_eq!(
+            fixture.verify(&third.id).expect("whole").blobs,
+            maintenance::VerifiedFiles { files: 2, bytes: 11, lacking: 0 }
+        );
+        assert_eq!(fixture.restore(Until::Backup, "out").expect("restored").blobs, 1);
+
+        let left = |fixture: &Fixture| {
+            [lasting, early, between, late].iter().filter_map(|id| fixture.text(id)).collect::<Vec<_>>()
+        };
+        assert_eq!((fixture.keep_last(3, false), fixture.keep_last(1, true)), (0, 2));
+        assert_eq!(left(&fixture), ["lasting", "early", "between", "late"]);
+        assert_eq!(fixture.keep_last(2, false), 1);
+        assert_eq!(left(&fixture), ["lasting", "between", "late"]);
+        assert_eq!(fixture.keep_last(1, false), 1);
+        assert_eq!(left(&fixture), ["lasting", "late"]);
+        fixture.verify(&third.id).expect("whole");
     }
 }
 
 #[test]
 fn what_the_node_lacks_holds_up_nothing_and_is_made_up_for() {
-    let mut room = Room::new(true);
+    let mut fixture = Fixture::new(true);
     let (old, new): (Id, Id) = (Sha256::digest("old").into(), Sha256::digest("new").into());
-    room.node.name(&old, true);
-    let manifest = room.take();
-    assert_eq!(maintenance::lacking(&room.folder(), &manifest, 10).expect("counted"), 1);
-    assert_eq!(room.verify(&manifest.id).expect("the rest is whole").blobs.lacking, 1);
-    room.node.name(&new, true);
-    let behind = room.node.upload("behind");
-    let mut follower = Follower::default();
-    assert_eq!(room.follow(&mut follower, 2), manifest.index, "the archive does not claim what it lacks");
-    assert!(room.place(&behind).is_some() && room.place(&new).is_none());
+    fixture.node.name(&old, true);
+    let manifest = fixture.take();
+    assert_eq!(maintenance::lacking(&fixture.folder(), &manifest, 10).expect("counted"), 1);
+    assert_eq!(fixture.verify(&manifest.id).expect("the rest is whole").blobs.lacking, 1);
+    fixture.node.name(&new, true);
+    let behind = fixture.node.upload("behind");
+    let mut archiver = FileArchiver::default();
+    assert_eq!(fixture.follow(&mut archiver, 2), manifest.index, "the archive does not claim what it lacks");
+    assert!(fixture.place(&behind).is_some() && fixture.place(&new).is_none());
     for text in ["old", "new"] {
-        room.node.files.put(None, text.as_bytes()).expect("fetched");
+        fixture.node.files.put(None, text.as_bytes()).expect("fetched");
     }
-    assert_eq!(room.follow(&mut follower, 256), room.node.index());
-    assert_eq!(maintenance::lacking(&room.folder(), &manifest, 10).expect("counted"), 0);
+    assert_eq!(fixture.follow(&mut archiver, 256), fixture.node.index());
+    assert_eq!(maintenance::lacking(&fixture.folder(), &manifest, 10).expect("counted"), 0);
     assert_eq!(
-        room.verify(&manifest.id).expect("whole").blobs,
-        maintenance::Read { files: 3, bytes: 12, lacking: 0 }
+        fixture.verify(&manifest.id).expect("whole").blobs,
+        maintenance::VerifiedFiles { files: 3, bytes: 12, lacking: 0 }
     );
 }
 
 #[test]
 fn a_backup_for_new_recipients_does_not_wait_for_all_files_and_the_old_copies_stay_meanwhile() {
-    let mut room = Room::new(false);
-    let id = room.node.upload("a paper");
-    room.take();
-    let sealed = Room::new(true);
-    (room.recipients, room.identities, room.files_within) =
+    let mut fixture = Fixture::new(false);
+    let id = fixture.node.upload("a paper");
+    fixture.take();
+    let sealed = Fixture::new(true);
+    (fixture.recipients, fixture.identities, fixture.files_within) =
         (sealed.recipients, sealed.identities, Duration::ZERO);
-    room.node.grow(1);
-    let second = room.take();
-    assert_eq!(maintenance::lacking(&room.folder(), &second, 10).expect("counted"), 1);
-    assert_eq!((room.keep_last(1, false), room.text(&id).as_deref()), (0, Some("a paper")));
-    room.follow(&mut Follower::default(), 256);
-    assert_eq!((room.keep_last(1, false), room.text(&id).as_deref()), (1, Some("a paper")));
-    assert!(room.place(&id).is_some_and(|place| place.extension().is_some_and(|end| end == "age")));
+    fixture.node.grow(1);
+    let second = fixture.take();
+    assert_eq!(maintenance::lacking(&fixture.folder(), &second, 10).expect("counted"), 1);
+    assert_eq!((fixture.keep_last(1, false), fixture.text(&id).as_deref()), (0, Some("a paper")));
+    fixture.follow(&mut FileArchiver::default(), 256);
+    assert_eq!((fixture.keep_last(1, false), fixture.text(&id).as_deref()), (1, Some("a paper")));
+    assert!(fixture.place(&id).is_some_and(|place| place.extension().is_some_and(|end| end == "age")));
 }
 
 #[test]
 fn a_damaged_file_or_index_is_found_and_written_anew() {
     for sealed in [false, true] {
-        let mut room = Room::new(sealed);
-        let id = room.node.upload("a paper");
-        let first = room.take();
-        let place = room.place(&id).expect("it lies there");
+        let mut fixture = Fixture::new(sealed);
+        let id = fixture.node.upload("a paper");
+        let first = fixture.take();
+        let place = fixture.place(&id).expect("it lies there");
         let index = place.with_file_name("index");
         let hurts: [&dyn Fn(); 3] =
             [&|| flip(&place, 3), &|| fs::remove_file(&place).expect("removed"), &|| flip(&index, 70)];
         for hurt in hurts {
             hurt();
-            assert!(matches!(room.verify(&first.id), Err(BackupError::Damaged { .. })));
-            assert_eq!(scrub(&room.folder(), 0, &Silent).expect("read").damaged, 1);
-            assert_eq!(room.keep_last(9, false), 0);
-            room.node.grow(1);
-            room.take();
-            assert_eq!(scrub(&room.folder(), 0, &Silent).expect("read").damaged, 0);
-            assert_eq!(room.verify(&first.id).expect("whole again").blobs.files, 1);
+            assert!(matches!(fixture.verify(&first.id), Err(BackupError::Damaged { .. })));
+            assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).expect("read").damaged, 1);
+            assert_eq!(fixture.keep_last(9, false), 0);
+            fixture.node.grow(1);
+            fixture.take();
+            assert_eq!(scrub(&fixture.folder(), 0, &NoObserver).expect("read").damaged, 0);
+            assert_eq!(fixture.verify(&first.id).expect("whole again").blobs.files, 1);
         }
     }
 }
 
 #[test]
 fn a_shelf_has_all_its_files_and_no_others() {
-    let mut room = Room::new(false);
+    let mut fixture = Fixture::new(false);
     let id = |first: u8, n: u16| -> Id {
         let mut id = [if n.is_multiple_of(2) { 0 } else { 0xff }; 32];
         id[0] = first;
@@ -188,12 +195,12 @@ fn a_shelf_has_all_its_files_and_no_others() {
     };
     // The middle partition has more than one page of rows, and both its neighbours have files.
     for (first, count) in [(0x09, 2), (0x0a, 1_030), (0x0b, 2)] {
-        (0..count).for_each(|n| room.node.name(&id(first, n), true));
+        (0..count).for_each(|n| fixture.node.name(&id(first, n), true));
     }
-    let view = room.node.state.reader().view();
+    let view = fixture.node.state.reader().view();
     let counts =
-        [0x08, 0x09, 0x0a, 0x0b].map(|first| referenced::on_shelf(&view, first).expect("reads").len());
+        [0x08, 0x09, 0x0a, 0x0b].map(|first| referenced::in_partition(&view, first).expect("reads").len());
     let mut all = 0;
-    referenced::each(&view, |_| all += 1).expect("reads");
+    referenced::for_each(&view, |_| all += 1).expect("reads");
     assert_eq!((counts, all), ([0, 2, 1_030, 2], 1_034));
 }

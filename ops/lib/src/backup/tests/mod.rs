@@ -3,20 +3,21 @@
 
 mod archives;
 mod files;
+mod restores;
 mod scrubs;
 
 use super::{
-    BackupError, Silent, Watch,
-    archive::{self, Archiver, LogSource, Position, Turn},
+    BackupError, NoObserver, Observer,
+    archive::{self, ArchiveStatus, Archiver, LogSource, Position},
     crypt::{Identities, Recipients},
     manifest::{self, Manifest},
-    objects::Stored,
+    objects::StoredForms,
     restore::{Plan, Restored, Until, restore},
     retention::{self, Policy, prune},
     scrub::Damage,
-    take::{Facts, Options, take},
+    take::{BackupInfo, Options, take},
     target::{Folder, Target, Work},
-    verify::{no_genesis, small, verify},
+    verify::{low_memory_options, no_genesis, verify},
 };
 use age::secrecy::ExposeSecret;
 use okno_storage::{
@@ -67,7 +68,7 @@ struct Node {
 
 impl Node {
     fn new(directory: &Path, cluster: Uuid) -> Self {
-        let engine = RocksEngine::open(directory.join("db"), &small()).expect("opens");
+        let engine = RocksEngine::open(directory.join("db"), &low_memory_options()).expect("opens");
         let shared: Arc<dyn Engine> = Arc::new(engine.clone());
         let log = LogStore::open(shared.clone()).expect("opens");
         let state = StateStore::open(shared, no_genesis()).expect("opens");
@@ -129,7 +130,7 @@ impl Node {
     }
 
     fn index(&self) -> u64 {
-        self.state.mark().index
+        self.state.position().index
     }
 }
 
@@ -150,12 +151,13 @@ impl LogSource for Node {
 }
 
 /// Returns true if a backup is listed as complete, ignoring any scrub results.
-fn is_usable(room: &Room, manifest: &Manifest, stored: &Stored) -> bool {
-    retention::state(&room.folder(), manifest, stored, &Damage::default()) == retention::State::Complete
+fn is_usable(fixture: &Fixture, manifest: &Manifest, stored: &StoredForms) -> bool {
+    retention::state(&fixture.folder(), manifest, stored, &Damage::default())
+        == retention::BackupState::Complete
 }
 
 /// A test fixture: a node, a backup target, and the operator's key.
-struct Room {
+struct Fixture {
     _dir: TempDir,
     root: PathBuf,
     node: Node,
@@ -165,12 +167,12 @@ struct Room {
     files_within: Duration,
 }
 
-impl Room {
-    fn new(sealed: bool) -> Self {
+impl Fixture {
+    fn new(encrypted: bool) -> Self {
         let dir = tempfile::tempdir().expect("a directory");
         let root = dir.path().to_owned();
         let key = age::x25519::Identity::generate();
-        let recipients = if sealed { vec![key.to_public().to_string()] } else { vec![] };
+        let recipients = if encrypted { vec![key.to_public().to_string()] } else { vec![] };
         Self {
             node: Node::new(&root.join("data"), CLUSTER),
             target: Target::init(&root.join("target")).expect("prepared"),
@@ -186,10 +188,10 @@ impl Room {
         self.target.folder(CLUSTER)
     }
 
-    fn facts(&self) -> Facts {
+    fn info(&self) -> BackupInfo {
         let program = self.root.join("okno");
         fs::write(&program, b"the program").expect("written");
-        Facts {
+        BackupInfo {
             cluster_name: "kuzbass".into(),
             generation: 1,
             genesis: [0; 32],
@@ -199,9 +201,9 @@ impl Room {
         }
     }
 
-    fn try_take(&self, watch: &dyn Watch) -> Result<Manifest, BackupError> {
+    fn try_take(&self, observer: &dyn Observer) -> Result<Manifest, BackupError> {
         let folder = self.folder();
-        let mut held = folder.take_on(Work::Backup, "test")?;
+        let mut lock = folder.lock_exclusive(Work::Backup, "test")?;
         let options = Options {
             recipients: &self.recipients,
             rate: 0,
@@ -210,22 +212,22 @@ impl Room {
             store: Some(&self.node.files),
         };
         let source = |into: &Path| self.node.engine.checkpoint(into);
-        take(&folder, &mut held, &source, &self.facts(), &options, watch)
+        take(&folder, &mut lock, &source, &self.info(), &options, observer)
     }
 
     fn take(&self) -> Manifest {
         // A backup's id consists of the time in seconds and the index, which may be unchanged.
-        self.try_take(&Silent).expect("a backup is taken")
+        self.try_take(&NoObserver).expect("a backup is taken")
     }
 
     fn archiver(&self) -> Archiver {
         let folder = self.folder();
-        let held = folder.take_on(Work::Archive, "test").expect("nobody else archives");
-        Archiver::new(folder, 1, self.recipients.clone(), held)
+        let lock = folder.lock_exclusive(Work::Archive, "test").expect("nobody else archives");
+        Archiver::new(folder, 1, self.recipients.clone(), lock)
     }
 
     fn verify(&self, id: &str) -> Result<super::verify::Verified, BackupError> {
-        verify(&self.folder(), id, &self.identities, &self.root.join("scratch"), &Silent)
+        verify(&self.folder(), id, &self.identities, &self.root.join("scratch"), &NoObserver)
     }
 
     fn restore(&self, until: Until, into: &str) -> Result<Restored, BackupError> {
@@ -239,7 +241,7 @@ impl Room {
             members: members(),
             into: (1..=3).map(|id| (id, self.root.join(into).join(id.to_string()))).collect(),
         };
-        restore(&plan, &Silent)
+        restore(&plan, &NoObserver)
     }
 
     /// Returns all files on the target except the lock files.
@@ -271,7 +273,7 @@ impl StopAt {
     }
 }
 
-impl Watch for StopAt {
+impl Observer for StopAt {
     fn step(&self, _: &'static str) -> Result<(), BackupError> {
         let left = self.left.load(Ordering::Relaxed);
         if left == 0 {
@@ -285,7 +287,7 @@ impl Watch for StopAt {
 /// An observer that cancels the operation at the first step with this name.
 struct StopIn(&'static str);
 
-impl Watch for StopIn {
+impl Observer for StopIn {
     fn step(&self, step: &'static str) -> Result<(), BackupError> {
         if step == self.0 { Err(BackupError::Stopped) } else { Ok(()) }
     }
@@ -293,28 +295,31 @@ impl Watch for StopIn {
 
 #[test]
 fn a_backup_comes_back_as_it_was_with_the_archive_behind_it() {
-    for sealed in [false, true] {
-        let mut room = Room::new(sealed);
-        room.node.grow(500);
-        let (index, digest) = (room.node.index(), room.node.digest());
-        let manifest = room.take();
+    for encrypted in [false, true] {
+        let mut fixture = Fixture::new(encrypted);
+        fixture.node.grow(500);
+        let (index, digest) = (fixture.node.index(), fixture.node.digest());
+        let manifest = fixture.take();
         assert_eq!((manifest.index, &manifest.digest), (index, &hex::encode(digest)));
-        let mut archiver = room.archiver();
-        room.node.grow(300);
-        assert_eq!(archiver.turn(&room.node, &Silent).expect("archived"), Turn::Caught(room.node.index()));
+        let mut archiver = fixture.archiver();
+        fixture.node.grow(300);
+        assert_eq!(
+            archiver.turn(&fixture.node, &NoObserver).expect("archived"),
+            ArchiveStatus::CaughtUp(fixture.node.index())
+        );
         // The existing segment grows; no second one is created.
-        room.node.grow(50);
-        let (middle, middle_digest) = (room.node.index(), room.node.digest());
-        archiver.turn(&room.node, &Silent).expect("archived");
-        assert_eq!(archive::segments(&room.folder(), 1).expect("listed").len(), 1);
-        room.node.grow(20);
+        fixture.node.grow(50);
+        let (middle, middle_digest) = (fixture.node.index(), fixture.node.digest());
+        archiver.turn(&fixture.node, &NoObserver).expect("archived");
+        assert_eq!(archive::segments(&fixture.folder(), 1).expect("listed").len(), 1);
+        fixture.node.grow(20);
         drop(archiver);
         // A new archiver knows only what is on the target.
-        let mut archiver = room.archiver();
-        archiver.turn(&room.node, &Silent).expect("archived");
-        assert_eq!(archive::segments(&room.folder(), 1).expect("listed").len(), 2);
-        let end = room.node.index();
-        assert_eq!(room.verify(&manifest.id).expect("whole").archived_to, end);
+        let mut archiver = fixture.archiver();
+        archiver.turn(&fixture.node, &NoObserver).expect("archived");
+        assert_eq!(archive::segments(&fixture.folder(), 1).expect("listed").len(), 2);
+        let end = fixture.node.index();
+        assert_eq!(fixture.verify(&manifest.id).expect("whole").archived_to, end);
 
         for (name, until, to, expected) in [
             ("backup", Until::Backup, index, digest),
@@ -325,21 +330,21 @@ fn a_backup_comes_back_as_it_was_with_the_archive_behind_it() {
                 middle,
                 middle_digest,
             ),
-            ("end", Until::End, end, room.node.digest()),
+            ("end", Until::End, end, fixture.node.digest()),
         ] {
-            let restored = room.restore(until, name).expect(name);
+            let restored = fixture.restore(until, name).expect(name);
             assert_eq!((restored.index, restored.digest), (to, expected), "{name}");
             assert_eq!(restored.replayed, to - index, "{name}");
             assert!(!restored.archive_ended, "{name}");
             for id in 1..=3 {
-                check_member(&room.root.join(name).join(id.to_string()), id, &restored);
+                check_member(&fixture.root.join(name).join(id.to_string()), id, &restored);
             }
         }
-        let late = room.restore(Until::Time(i64::MAX), "late").expect("as far as it goes");
+        let late = fixture.restore(Until::Time(i64::MAX), "late").expect("as far as it goes");
         assert!(late.archive_ended && late.index == end);
-        let beyond = room.restore(Until::Index(end + 1), "beyond").expect_err("not archived").to_string();
+        let beyond = fixture.restore(Until::Index(end + 1), "beyond").expect_err("not archived").to_string();
         assert!(beyond.contains(&format!("reaches to entry {end}")), "{beyond}");
-        assert!(super::target::names(&room.root.join("beyond/1")).expect("listed").is_empty());
+        assert!(super::target::names(&fixture.root.join("beyond/1")).expect("listed").is_empty());
     }
 }
 
@@ -352,12 +357,13 @@ fn check_member(directory: &Path, id: u64, restored: &Restored) {
     assert_eq!((record.synced_term, record.synced_index), (restored.term, restored.index));
     assert!(record.term > restored.term, "no commit id of the old cluster comes again");
     assert_eq!((record.later.generation, record.genesis_chain()), (restored.generation, [0; 32]));
-    let engine = RocksEngine::open(directory.join(&record.live_directory), &small()).expect("opens");
+    let engine =
+        RocksEngine::open(directory.join(&record.live_directory), &low_memory_options()).expect("opens");
     let shared: Arc<dyn Engine> = Arc::new(engine);
     let log = LogStore::open(shared.clone()).expect("opens");
     assert_eq!((log.first_index(), log.last_index()), (restored.index + 1, restored.index));
     let state = StateStore::open(shared, no_genesis()).expect("opens");
-    let mark = state.mark();
+    let mark = state.position();
     assert_eq!((mark.index, mark.chain, mark.commit), (restored.index, restored.chain, restored.index));
     let (cluster, members) = state.reader().view().founding().expect("reads").expect("founded");
     assert_eq!(cluster, restored.cluster);
@@ -371,11 +377,11 @@ fn names_in(directory: &Path) -> Vec<String> {
 
 #[test]
 fn the_second_backup_adds_only_what_is_new_also_after_a_compaction() {
-    let mut room = Room::new(false);
-    room.node.grow(3_000);
-    let first = room.take();
-    room.node.grow(10);
-    let second = room.take();
+    let mut fixture = Fixture::new(false);
+    fixture.node.grow(3_000);
+    let first = fixture.take();
+    fixture.node.grow(10);
+    let second = fixture.take();
     assert!(
         second.new_bytes < first.new_bytes / 4,
         "{} new bytes after {}",
@@ -383,25 +389,25 @@ fn the_second_backup_adds_only_what_is_new_also_after_a_compaction() {
         first.new_bytes
     );
     // Compacted tables are new objects, and the old ones remain for the old backups.
-    room.node.grow(3_000);
-    room.node.engine.flush().expect("flushed");
-    let third = room.take();
+    fixture.node.grow(3_000);
+    fixture.node.engine.flush().expect("flushed");
+    let third = fixture.take();
     for manifest in [&first, &second, &third] {
-        room.verify(&manifest.id).expect("every one of them is whole");
+        fixture.verify(&manifest.id).expect("every one of them is whole");
     }
 }
 
 #[test]
 fn one_flipped_byte_in_any_file_is_found_and_nothing_is_restored() {
-    for sealed in [false, true] {
-        let mut room = Room::new(sealed);
-        room.node.grow(200);
-        let manifest = room.take();
-        room.node.grow(40);
-        let mut archiver = room.archiver();
-        archiver.turn(&room.node, &Silent).expect("archived");
-        room.verify(&manifest.id).expect("whole");
-        for path in room.files() {
+    for encrypted in [false, true] {
+        let mut fixture = Fixture::new(encrypted);
+        fixture.node.grow(200);
+        let manifest = fixture.take();
+        fixture.node.grow(40);
+        let mut archiver = fixture.archiver();
+        archiver.turn(&fixture.node, &NoObserver).expect("archived");
+        fixture.verify(&manifest.id).expect("whole");
+        for path in fixture.files() {
             let size = fs::metadata(&path).expect("there").len() as usize;
             // Corrupt each file at several offsets, and the small checksum file at every offset.
             let places: Vec<usize> = if path.ends_with(manifest::SUM) {
@@ -411,32 +417,38 @@ fn one_flipped_byte_in_any_file_is_found_and_nothing_is_restored() {
             };
             for at in places {
                 flip(&path, at);
-                assert!(room.verify(&manifest.id).is_err(), "{} byte {at}", path.display());
-                let restored = room.restore(Until::End, "out");
+                assert!(fixture.verify(&manifest.id).is_err(), "{} byte {at}", path.display());
+                let restored = fixture.restore(Until::End, "out");
                 // A restore is refused if any file is corrupted, including the software files.
                 assert!(restored.is_err(), "{} byte {at}: {restored:?}", path.display());
                 for id in ["1", "2", "3"] {
-                    assert!(names_in(&room.root.join("out").join(id)).is_empty(), "nothing is left of it");
+                    assert!(names_in(&fixture.root.join("out").join(id)).is_empty(), "nothing is left of it");
                 }
                 flip(&path, at);
             }
         }
-        room.verify(&manifest.id).expect("whole again");
+        fixture.verify(&manifest.id).expect("whole again");
     }
 }
 
 #[test]
 fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
-    let mut room = Room::new(true);
-    room.node.grow(50);
-    let manifest = room.take();
-    let told = |result: Result<super::verify::Verified, BackupError>| match result {
+    let mut fixture = Fixture::new(true);
+    fixture.node.grow(50);
+    let manifest = fixture.take();
+    let error_text = |result: Result<super::verify::Verified, BackupError>| match result {
         Err(error) => error.to_string(),
         Ok(found) => panic!("must be refused: {found:?}"),
     };
     // No key, and the wrong key.
     let verify_with = |identities: &Identities| {
-        told(verify(&room.folder(), &manifest.id, identities, &room.root.join("scratch"), &Silent))
+        error_text(verify(
+            &fixture.folder(),
+            &manifest.id,
+            identities,
+            &fixture.root.join("scratch"),
+            &NoObserver,
+        ))
     };
     assert!(verify_with(&Identities::default()).contains("--identity"));
     let other = age::x25519::Identity::generate();
@@ -444,21 +456,21 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
     assert!(verify_with(&other).contains("not encrypted for any key"));
     // A missing file.
     let object =
-        room.files().into_iter().find(|path| path.starts_with(room.folder().objects())).expect("one");
-    let aside = room.root.join("aside");
+        fixture.files().into_iter().find(|path| path.starts_with(fixture.folder().objects())).expect("one");
+    let aside = fixture.root.join("aside");
     fs::rename(&object, &aside).expect("moved");
-    assert!(told(room.verify(&manifest.id)).contains("is missing"));
-    assert!(!is_usable(&room, &manifest, &Stored::default()));
+    assert!(error_text(fixture.verify(&manifest.id)).contains("is missing"));
+    assert!(!is_usable(&fixture, &manifest, &StoredForms::default()));
     fs::rename(&aside, &object).expect("moved back");
     // Manifests with a valid checksum but a newer format, another cluster's id or false contents.
-    let path = room.folder().backups().join(&manifest.id);
+    let path = fixture.folder().backups().join(&manifest.id);
     let rewrite = |change: &dyn Fn(&mut Manifest)| {
         let mut changed = manifest.clone();
         change(&mut changed);
         let (text, sum) = changed.encode();
         fs::write(path.join(manifest::FILE), text).expect("written");
         fs::write(path.join(manifest::SUM), sum).expect("written");
-        told(room.verify(&manifest.id))
+        error_text(fixture.verify(&manifest.id))
     };
     assert!(rewrite(&|m| m.format = 2).contains("format 2, this program knows formats up to 1"));
     assert!(rewrite(&|m| m.cluster = Uuid::from_u128(9)).contains("lies under cluster"));
@@ -466,111 +478,72 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
     assert!(rewrite(&|m| m.digest = "00".repeat(32)).contains("digest of the data"));
     assert!(rewrite(&|m| m.database[0].name = "../escape".into()).contains("names a file"));
     // Another cluster's data must not be backed up into this cluster's folder.
-    let strange = Node::new(&room.root.join("strange"), Uuid::from_u128(9));
-    let folder = room.folder();
-    let mut held = folder.take_on(Work::Backup, "test").expect("free");
+    let foreign = Node::new(&fixture.root.join("strange"), Uuid::from_u128(9));
+    let folder = fixture.folder();
+    let mut lock = folder.lock_exclusive(Work::Backup, "test").expect("free");
     let options = Options {
-        recipients: &room.recipients,
+        recipients: &fixture.recipients,
         rate: 0,
-        work: &strange.work,
+        work: &foreign.work,
         store: None,
         files_within: Duration::MAX,
     };
-    let source = |into: &Path| strange.engine.checkpoint(into);
-    let refused = take(&folder, &mut held, &source, &room.facts(), &options, &Silent);
+    let source = |into: &Path| foreign.engine.checkpoint(into);
+    let refused = take(&folder, &mut lock, &source, &fixture.info(), &options, &NoObserver);
     assert!(refused.expect_err("another cluster").to_string().contains("the data are of cluster"));
 }
 
 #[test]
 fn interrupted_anywhere_the_backup_before_stays_usable_and_the_next_succeeds() {
-    let mut room = Room::new(true);
-    room.node.grow(100);
-    let first = room.take();
+    let mut fixture = Fixture::new(true);
+    fixture.node.grow(100);
+    let first = fixture.take();
     // Grow only once: new tables in every checkpoint would add steps faster than the loop does.
-    room.node.grow(3);
+    fixture.node.grow(3);
     let mut steps = 0;
     loop {
-        match room.try_take(&StopAt::new(steps)) {
+        match fixture.try_take(&StopAt::new(steps)) {
             Err(BackupError::Stopped) => {
-                assert_eq!(manifest::list(&room.folder()).expect("listed").len(), 1, "step {steps}");
+                assert_eq!(manifest::list(&fixture.folder()).expect("listed").len(), 1, "step {steps}");
                 if steps % 7 == 0 {
-                    room.verify(&first.id).expect("the one before is whole");
+                    fixture.verify(&first.id).expect("the one before is whole");
                 }
             }
             Err(other) => panic!("step {steps}: {other}"),
             Ok(last) => {
-                room.verify(&last.id).expect("whole");
+                fixture.verify(&last.id).expect("whole");
                 break;
             }
         }
         steps += 1;
     }
     assert!(steps > 20, "{steps} steps were interrupted");
-    assert!(names_in(&room.folder().tmp()).is_empty(), "what they left is cleared away");
+    assert!(names_in(&fixture.folder().tmp()).is_empty(), "what they left is cleared away");
     // Interrupt another backup just after its first new table is in place.
-    room.node.grow(3);
-    assert!(matches!(room.try_take(&StopIn("object in place")), Err(BackupError::Stopped)));
-    let folder = room.folder();
-    let held = folder.take_on(Work::Backup, "test").expect("free");
-    let pruned = prune(&folder, &held, &Policy::default(), false, &Silent).expect("pruned");
+    fixture.node.grow(3);
+    assert!(matches!(fixture.try_take(&StopIn("object in place")), Err(BackupError::Stopped)));
+    let folder = fixture.folder();
+    let lock = folder.lock_exclusive(Work::Backup, "test").expect("free");
+    let pruned = prune(&folder, &lock, &Policy::default(), false, &NoObserver).expect("pruned");
     assert!(pruned.backups.is_empty() && pruned.objects > 0, "files of no backup go: {pruned:?}");
     for manifest in manifest::readable(&folder).expect("listed") {
-        drop(room.folder());
-        assert!(is_usable(&room, &manifest, &Stored::default()));
+        drop(fixture.folder());
+        assert!(is_usable(&fixture, &manifest, &StoredForms::default()));
     }
-}
-
-#[test]
-fn an_interrupted_restore_is_no_node_and_can_be_begun_again() {
-    let mut room = Room::new(false);
-    room.node.grow(60);
-    room.take();
-    let folder = room.folder();
-    let mut steps = 0;
-    loop {
-        let into = room.root.join("out");
-        let plan = Plan {
-            folder: &folder,
-            backup: None,
-            until: Until::End,
-            identities: &room.identities,
-            cluster: Uuid::from_u128(77),
-            members: members(),
-            into: vec![(1, into.join("1")), (2, into.join("2"))],
-        };
-        match restore(&plan, &StopAt::new(steps)) {
-            Ok(restored) => {
-                check_member(&into.join("1"), 1, &restored);
-                check_member(&into.join("2"), 2, &restored);
-                break;
-            }
-            Err(BackupError::Stopped) => {
-                // While identities are being written, the first directory may be complete, but not the
-                // second.
-                assert!(!into.join("2/identity").exists(), "step {steps}");
-                fs::remove_dir_all(&into).expect("removed");
-            }
-            Err(other) => panic!("step {steps}: {other}"),
-        }
-        steps += 1;
-    }
-    assert!(steps > 20, "{steps} steps were interrupted");
-    let again = room.restore(Until::End, "out").expect_err("it holds a node").to_string();
-    assert!(again.contains("is not empty"), "{again}");
 }
 
 #[test]
 fn a_target_that_goes_away_is_an_error_and_an_unprepared_one_is_refused() {
-    let mut room = Room::new(false);
-    room.node.grow(50);
-    let first = room.take();
+    let mut fixture = Fixture::new(false);
+    fixture.node.grow(50);
+    let first = fixture.take();
     // Simulates unplugging the medium midway: the whole target vanishes between two steps.
     struct PullOut {
         root: PathBuf,
         aside: PathBuf,
         left: AtomicUsize,
     }
-    impl Watch for PullOut {
+    impl Observer for PullOut {
         fn step(&self, _: &'static str) -> Result<(), BackupError> {
             if self.left.fetch_sub(1, Ordering::Relaxed) == 1 {
                 fs::rename(&self.root, &self.aside).expect("moved away");
@@ -578,114 +551,74 @@ fn a_target_that_goes_away_is_an_error_and_an_unprepared_one_is_refused() {
             Ok(())
         }
     }
-    room.node.grow(500);
+    fixture.node.grow(500);
     let pull = PullOut {
-        root: room.target.root().to_owned(),
-        aside: room.root.join("pulled"),
+        root: fixture.target.root().to_owned(),
+        aside: fixture.root.join("pulled"),
         left: AtomicUsize::new(12),
     };
-    assert!(matches!(room.try_take(&pull), Err(BackupError::Io { .. })));
-    assert!(!room.root.join("data/checkpoint").exists(), "the copy on the node's own disk is gone");
+    assert!(matches!(fixture.try_take(&pull), Err(BackupError::Io { .. })));
+    assert!(!fixture.root.join("data/checkpoint").exists(), "the copy on the node's own disk is gone");
     // An empty mount point remains, and nothing may be written under it.
-    fs::create_dir(room.target.root()).expect("made");
-    let refused = Target::open(room.target.root()).expect_err("no medium").to_string();
+    fs::create_dir(fixture.target.root()).expect("made");
+    let refused = Target::open(fixture.target.root()).expect_err("no medium").to_string();
     assert!(refused.contains("not mounted"), "{refused}");
-    fs::remove_dir(room.target.root()).expect("still empty");
+    fs::remove_dir(fixture.target.root()).expect("still empty");
     fs::rename(&pull.aside, &pull.root).expect("back");
-    room.verify(&first.id).expect("the one before is whole");
-    room.take();
-    fs::write(room.root.join("foreign"), b"x").expect("written");
-    assert!(Target::init(&room.root).is_err(), "not into a directory that holds other things");
-    fs::write(room.target.root().join("okno-target.json"), br#"{"format":9}"#).expect("written");
-    assert!(matches!(Target::open(room.target.root()), Err(BackupError::Newer { found: 9, .. })));
+    fixture.verify(&first.id).expect("the one before is whole");
+    fixture.take();
+    fs::write(fixture.root.join("foreign"), b"x").expect("written");
+    assert!(Target::init(&fixture.root).is_err(), "not into a directory that holds other things");
+    fs::write(fixture.target.root().join("okno-target.json"), br#"{"format":9}"#).expect("written");
+    assert!(matches!(Target::open(fixture.target.root()), Err(BackupError::Newer { found: 9, .. })));
 }
 
 #[test]
 fn one_at_a_time() {
-    let room = Room::new(false);
-    let folder = room.folder();
-    let held = folder.take_on(Work::Backup, "node 2").expect("free");
-    let busy = folder.take_on(Work::Backup, "node 1").expect_err("taken").to_string();
+    let fixture = Fixture::new(false);
+    let folder = fixture.folder();
+    let lock = folder.lock_exclusive(Work::Backup, "node 2").expect("free");
+    let busy = folder.lock_exclusive(Work::Backup, "node 1").expect_err("taken").to_string();
     assert!(busy.contains("node 2"), "{busy}");
-    assert!(folder.hold_still().is_err(), "nor may it be read meanwhile");
-    drop(folder.take_on(Work::Archive, "node 1").expect("another kind of work"));
-    drop(held);
-    let reading = folder.hold_still().expect("free");
-    assert!(folder.take_on(Work::Backup, "node 1").is_err(), "nor removed while it is read");
-    drop((reading, folder.hold_still().expect("readers share")));
+    assert!(folder.lock_shared().is_err(), "nor may it be read meanwhile");
+    drop(folder.lock_exclusive(Work::Archive, "node 1").expect("another kind of work"));
+    drop(lock);
+    let reading = folder.lock_shared().expect("free");
+    assert!(folder.lock_exclusive(Work::Backup, "node 1").is_err(), "nor removed while it is read");
+    drop((reading, folder.lock_shared().expect("readers share")));
 }
 
 #[test]
 fn pruning_keeps_what_a_kept_backup_needs() {
-    let mut room = Room::new(false);
+    let mut fixture = Fixture::new(false);
     let mut taken = Vec::new();
-    let mut archiver = room.archiver();
+    let mut archiver = fixture.archiver();
     for _ in 0..4 {
-        room.node.grow(400);
+        fixture.node.grow(400);
         // In the first iteration there is no backup yet for the archive to start from.
-        archiver.turn(&room.node, &Silent).expect("archived");
-        taken.push(room.take());
-        archiver.forget();
+        archiver.turn(&fixture.node, &NoObserver).expect("archived");
+        taken.push(fixture.take());
+        archiver.reset();
     }
-    let folder = room.folder();
-    let held = folder.take_on(Work::Backup, "test").expect("free");
+    let folder = fixture.folder();
+    let lock = folder.lock_exclusive(Work::Backup, "test").expect("free");
     let policy = Policy { last: 2, daily: 0, weekly: 0, monthly: 0 };
-    let dry = prune(&folder, &held, &policy, true, &Silent).expect("looked at");
+    let dry = prune(&folder, &lock, &policy, true, &NoObserver).expect("looked at");
     assert_eq!(dry.backups, [taken[0].id.clone(), taken[1].id.clone()]);
     assert_eq!(manifest::list(&folder).expect("listed").len(), 4, "a dry run removes nothing");
     // An unreadable manifest may reference any file, so no file is deleted.
     let sum = folder.backups().join(&taken[3].id).join(manifest::SUM);
     flip(&sum, 0);
-    let careful = prune(&folder, &held, &policy, false, &Silent).expect("pruned");
+    let careful = prune(&folder, &lock, &policy, false, &NoObserver).expect("pruned");
     assert_eq!(careful.held_by.as_deref(), Some(taken[3].id.as_str()));
     assert_eq!((careful.backups.as_slice(), careful.objects), (&[taken[0].id.clone()][..], 0));
     flip(&sum, 0);
-    let pruned = prune(&folder, &held, &policy, false, &Silent).expect("pruned");
+    let pruned = prune(&folder, &lock, &policy, false, &NoObserver).expect("pruned");
     assert_eq!(pruned.backups, [taken[1].id.clone()]);
     assert!(pruned.objects > 0 && pruned.segments > 0, "{pruned:?}");
-    drop(held);
+    drop(lock);
     for manifest in &taken[2..] {
-        let found = room.verify(&manifest.id).expect("whole");
-        assert_eq!(found.archived_to, room.node.index(), "and so is the archive behind it");
-    }
-}
-
-#[test]
-fn restores_are_refused_before_anything_is_read_when_their_plan_is_wrong() {
-    let mut room = Room::new(false);
-    room.node.grow(5);
-    room.take();
-    let folder = room.folder();
-    let told = |members: Vec<Member>, into: Vec<(u64, PathBuf)>| {
-        let plan = Plan {
-            folder: &folder,
-            backup: None,
-            until: Until::End,
-            identities: &room.identities,
-            cluster: Uuid::from_u128(77),
-            members,
-            into,
-        };
-        restore(&plan, &Silent).expect_err("must be refused").to_string()
-    };
-    let out = |n: &str| room.root.join("out").join(n);
-    assert!(told(vec![], vec![(1, out("1"))]).contains("one to five"));
-    assert!(told(members(), vec![(4, out("4"))]).contains("not among the members"));
-    assert!(told(members(), vec![(1, out("1")), (1, out("2"))]).contains("twice"));
-    assert!(told(members(), vec![(1, out("1")), (2, out("1"))]).contains("twice"));
-    assert!(told(members(), vec![]).contains("no directory"));
-    assert!(!room.root.join("out").exists() || names_in(&out("1")).is_empty());
-    // The data directory of a live node is refused.
-    let live = told(members(), vec![(1, room.node.work.clone())]);
-    assert!(live.contains("is not empty"), "{live}");
-    for (text, expected) in [
-        ("end", Some(Until::End)),
-        ("backup", Some(Until::Backup)),
-        ("812", Some(Until::Index(812))),
-        ("2026-11-22T08:30:00+07:00", Some(Until::Time(1_795_311_000_000))),
-        ("2026-11-22T08:30:00", None),
-        ("yesterday", None),
-    ] {
-        assert_eq!(text.parse::<Until>().ok(), expected, "{text}");
+        let found = fixture.verify(&manifest.id).expect("whole");
+        assert_eq!(found.archived_to, fixture.node.index(), "and so is the archive behind it");
     }
 }

@@ -9,7 +9,7 @@
 //! - At the end every board must match the queue, having received each change or a later one for the same
 //!   ticket.
 
-use crate::stats::{Page, Worker, millis, paced, percentile, ratio, resident_mib, summary};
+use crate::stats::{Metrics, Worker, millis, paced, percentile, ratio, resident_mib, summary};
 use futures::StreamExt;
 use okno_client::{Board, BoardWatch, v1 as proto};
 use okno_e2e::{
@@ -73,14 +73,14 @@ const SHOWN_WITHIN: Duration = Duration::from_secs(20);
 pub async fn boards(watchers: usize) -> Value {
     let mut cluster = Cluster::start(3).await;
     let leader = cluster.wait_ready().await.0;
-    furnish(&cluster).await;
+    set_up(&cluster).await;
     let taken = Rc::new(Cell::new(0));
     let mut visits: Vec<Visit> = (1..=WINDOWS)
         .map(|window| Visit {
             desk: cluster.desk_at(leader, "operator", &people::writer(window % people::WRITERS_MAX)),
             window: window.to_string(),
             taken: Rc::clone(&taken),
-            at: At::Nothing,
+            at: Stage::Nothing,
         })
         .collect();
     paced(&mut visits, RATE, WARM_UP_SECONDS).await;
@@ -109,8 +109,8 @@ pub async fn boards(watchers: usize) -> Value {
         // temporarily slow host.
         "p99_ratio_to_neighbours": median(to_neighbours(&with, &without)),
         // The spread among phases of one kind shows the host's own noise.
-        "phases_without": without.iter().map(Phase::told).collect::<Vec<_>>(),
-        "phases_with": with.iter().map(Phase::told).collect::<Vec<_>>(),
+        "phases_without": without.iter().map(Phase::to_json).collect::<Vec<_>>(),
+        "phases_with": with.iter().map(Phase::to_json).collect::<Vec<_>>(),
         "boards": seen,
     })
 }
@@ -139,7 +139,7 @@ impl Phase {
         median(phases.iter().map(Self::p99).collect()).map(Duration::from_secs_f64)
     }
 
-    fn told(&self) -> Value {
+    fn to_json(&self) -> Value {
         json!({
             "commits_a_second": (self.times.len() as f64 / self.seconds).round(),
             "commit": summary(&self.times),
@@ -176,15 +176,15 @@ async fn phase(cluster: &Cluster, leader: u64, visits: &mut [Visit]) -> Phase {
 async fn cpu(cluster: &Cluster) -> BTreeMap<u64, f64> {
     let mut used = BTreeMap::new();
     for node in cluster.ids() {
-        let page = Page::of(cluster, node).await;
+        let page = Metrics::of(cluster, node).await;
         used.insert(node, page.get("process_cpu_seconds_total").expect("every node shows its CPU"));
     }
     used
 }
 
 /// Waits for the queue's feature level, then sets up a ticket prefix for every service and enough windows.
-async fn furnish(cluster: &Cluster) {
-    queue::levelled(cluster).await;
+async fn set_up(cluster: &Cluster) {
+    queue::wait_level(cluster).await;
     let admin = cluster.admin();
     let groups = SERVICES.iter().zip(LETTERS.chars()).map(|(service, letter)| proto::ServiceGroup {
         letter: letter.into(),
@@ -204,7 +204,7 @@ async fn furnish(cluster: &Cluster) {
 }
 
 /// The stage of a window's current visit.
-enum At {
+enum Stage {
     Nothing,
     Waiting,
     Called(proto::Ticket),
@@ -219,20 +219,20 @@ struct Visit {
     window: String,
     /// The number of tickets taken by all windows, used to rotate through the services.
     taken: Rc<Cell<usize>>,
-    at: At,
+    at: Stage,
 }
 
 impl Worker for Visit {
     async fn turn(&mut self) {
         let (desk, window) = (&self.desk, &self.window);
-        self.at = match std::mem::replace(&mut self.at, At::Nothing) {
-            At::Nothing => {
+        self.at = match std::mem::replace(&mut self.at, Stage::Nothing) {
+            Stage::Nothing => {
                 let number = self.taken.replace(self.taken.get() + 1);
                 desk.take_ticket(OFFICE, SERVICES[number % SERVICES.len()]).await.expect("a ticket");
-                At::Waiting
+                Stage::Waiting
             }
-            At::Waiting => At::Called(desk.call_next(OFFICE, window).await.expect("somebody waits")),
-            At::Called(ticket) => {
+            Stage::Waiting => Stage::Called(desk.call_next(OFFICE, window).await.expect("somebody waits")),
+            Stage::Called(ticket) => {
                 let request = proto::CallAgainRequest {
                     meta: None,
                     office: OFFICE.into(),
@@ -240,14 +240,14 @@ impl Worker for Visit {
                     window: window.clone(),
                 };
                 desk.call(request).await.expect("called again");
-                At::CalledAgain(ticket)
+                Stage::CalledAgain(ticket)
             }
-            At::CalledAgain(ticket) => {
-                At::Serving(desk.begin(&ticket, window).await.expect("the visitor came"))
+            Stage::CalledAgain(ticket) => {
+                Stage::Serving(desk.begin(&ticket, window).await.expect("the visitor came"))
             }
-            At::Serving(ticket) => {
+            Stage::Serving(ticket) => {
                 desk.finish(&ticket, window).await.expect("done");
-                At::Nothing
+                Stage::Nothing
             }
         };
     }
@@ -255,7 +255,7 @@ impl Worker for Visit {
 
 /// Statistics of the frames that one board received.
 #[derive(Default)]
-struct Seen {
+struct BoardStats {
     /// The sequence number of the first frame; `last` is that of the latest.
     first: u64,
     last: u64,
@@ -281,7 +281,7 @@ struct Progress {
 struct Watching {
     progress: Arc<Progress>,
     stop: watch::Sender<bool>,
-    thread: JoinHandle<Vec<Seen>>,
+    thread: JoinHandle<Vec<BoardStats>>,
 }
 
 impl Watching {
@@ -312,8 +312,8 @@ impl Watching {
         let watched_mib = resident_mib(cluster, node);
         let desk = cluster.desk_at(node, "board", "board-tikhaya");
         let picture = BoardWatch::new(desk.client, request()).next().await.expect("the picture");
-        let mut shown = Board::default();
-        shown.take(&picture);
+        let mut expected = Board::default();
+        expected.take(&picture);
         eventually("every board shows the last change", SHOWN_WITHIN, async || {
             let behind = |at: &&AtomicU64| at.load(Ordering::Relaxed) < picture.sequence;
             let behind = self.progress.sequences.iter().filter(behind).count();
@@ -325,9 +325,9 @@ impl Watching {
             tokio::task::spawn_blocking(|| self.thread.join()).await.expect("a thread is waited for");
         let boards = joined.expect("no board fails");
         for seen in &boards {
-            assert_eq!(seen.board, shown, "a board shows what the queue shows");
+            assert_eq!(seen.board, expected, "a board shows what the queue shows");
         }
-        let sum = |of: fn(&Seen) -> u64| boards.iter().map(of).sum::<u64>();
+        let sum = |of: fn(&BoardStats) -> u64| boards.iter().map(of).sum::<u64>();
         // The number of entries that the boards would have received without coalescing.
         let changes = sum(|seen| seen.last - seen.first);
         let ages: Vec<Duration> = boards.iter().flat_map(|seen| seen.ages.iter().copied()).collect();
@@ -363,7 +363,7 @@ async fn watch_all(
     pair: &Pair,
     progress: &Progress,
     stopped: &watch::Receiver<bool>,
-) -> Vec<Seen> {
+) -> Vec<BoardStats> {
     // Connect a few boards at a time, and watch each from its first frame on.
     let turns = tokio::sync::Semaphore::new(CONNECTING);
     let boards: futures::stream::FuturesUnordered<_> = (0..progress.sequences.len())
@@ -385,8 +385,8 @@ async fn watch_one(
     picture: &proto::WatchBoardResponse,
     sequence: &AtomicU64,
     mut stopped: watch::Receiver<bool>,
-) -> Seen {
-    let mut seen = Seen { first: picture.sequence, last: picture.sequence, ..Seen::default() };
+) -> BoardStats {
+    let mut seen = BoardStats { first: picture.sequence, last: picture.sequence, ..BoardStats::default() };
     seen.board.take(picture);
     sequence.store(picture.sequence, Ordering::Relaxed);
     loop {
@@ -399,7 +399,7 @@ async fn watch_one(
     }
 }
 
-impl Seen {
+impl BoardStats {
     fn take(&mut self, frame: &proto::WatchBoardResponse) {
         self.anew += u64::from(frame.anew);
         if frame.sequence == self.last {

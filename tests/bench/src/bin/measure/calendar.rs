@@ -21,7 +21,7 @@ const WITHIN: Duration = Duration::from_secs(900);
 
 pub async fn calendar(cases: u64) -> Value {
     let mut cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let leader = cluster.wait_ready().await.0;
     let clients = clients(&cluster);
     let opened = open_cases(&clients, cases, 0).await;

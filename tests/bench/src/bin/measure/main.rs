@@ -78,7 +78,7 @@ fn main() -> ExitCode {
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     let measured = match what.as_str() {
-        "failover" => runtime.block_on(tries(small(number, TRIES))),
+        "failover" => runtime.block_on(failovers(small(number, TRIES))),
         "transfer" => runtime.block_on(maintenance::transfers(small(number, TRIES))),
         "rolling" => runtime.block_on(maintenance::rolling(small(number, ROUNDS))),
         "mains" => runtime.block_on(mains::losses(small(number, LOSSES))),
@@ -117,7 +117,7 @@ fn usage(problem: &str) -> ExitCode {
 }
 
 /// Kills whoever leads, again and again, and brings it back each time.
-async fn tries(count: usize) -> serde_json::Value {
+async fn failovers(count: usize) -> serde_json::Value {
     let mut cluster = Cluster::start(3).await;
     let load = Load::start(&cluster, WRITERS);
     let mut gaps = Vec::new();

@@ -5,7 +5,7 @@ use okno_e2e::{cluster::Cluster, station::Station};
 use std::time::{Duration, Instant};
 
 /// Timeout for the notice; the benchmark fails beyond it.
-const TOLD_WITHIN: Duration = Duration::from_secs(60);
+const NOTICE_WITHIN: Duration = Duration::from_secs(60);
 /// How long mains must be stable before the alarm clears; short, to speed up the next try.
 const STEADY: &str = "1s";
 
@@ -19,22 +19,22 @@ pub async fn losses(count: usize) -> serde_json::Value {
     cluster.wait_ready().await;
     cluster.fill().await;
     let mut station = Station::attach(&cluster, 2, "ws-tikhaya-3").await;
-    let mut told: Vec<Duration> = Vec::new();
+    let mut delays: Vec<Duration> = Vec::new();
     for number in 1..=count {
         let lost = Instant::now();
-        supplies.say("u1", "OB DISCHRG", 97, 1_700);
-        station.notice("ON_BATTERY", TOLD_WITHIN).await;
-        told.push(lost.elapsed());
+        supplies.set_status("u1", "OB DISCHRG", 97, 1_700);
+        station.notice("ON_BATTERY", NOTICE_WITHIN).await;
+        delays.push(lost.elapsed());
         eprintln!("try {number}: told after {:?}", lost.elapsed());
-        supplies.say("u1", "OL CHRG", 95, 1_700);
-        station.notice("ALARM_OVER", TOLD_WITHIN).await;
+        supplies.set_status("u1", "OL CHRG", 95, 1_700);
+        station.notice("ALARM_OVER", NOTICE_WITHIN).await;
     }
-    told.sort();
+    delays.sort();
     let ms = |time: &Duration| u64::try_from(time.as_millis()).unwrap_or(u64::MAX);
     serde_json::json!({
         "measurement": "mains",
         "losses": count,
-        "median_ms": told.get(told.len() / 2).map(ms),
-        "worst_ms": told.last().map(ms),
+        "median_ms": delays.get(delays.len() / 2).map(ms),
+        "worst_ms": delays.last().map(ms),
     })
 }

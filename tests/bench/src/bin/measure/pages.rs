@@ -38,7 +38,7 @@ const LINK: (u64, u64) = (256, 100);
 
 pub async fn pages(count: usize) -> Value {
     let cluster = Cluster::start(3).await;
-    let officers = furnish(&cluster).await;
+    let officers = set_up(&cluster).await;
     let before = memory(&cluster);
     let without = commits(&cluster).await;
     let (open, stop) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
@@ -83,7 +83,7 @@ fn office(number: usize) -> String {
 }
 
 /// Creates offices with one officer each and returns the officers' sessions.
-async fn furnish(cluster: &Cluster) -> Vec<String> {
+async fn set_up(cluster: &Cluster) -> Vec<String> {
     let admin = cluster.admin();
     let server = cluster.desk("web", "pages");
     let mut sessions = Vec::new();
@@ -171,9 +171,9 @@ async fn commits(cluster: &Cluster) -> Vec<Duration> {
 
 /// A WebDriver command that makes Chromium throttle its traffic.
 #[derive(Debug)]
-struct Narrow;
+struct Throttle;
 
-impl WebDriverCompatibleCommand for Narrow {
+impl WebDriverCompatibleCommand for Throttle {
     fn endpoint(&self, base: &url::Url, session: Option<&str>) -> Result<url::Url, url::ParseError> {
         base.join(&format!("session/{}/chromium/network_conditions", session.unwrap_or_default()))
     }
@@ -208,7 +208,7 @@ pub async fn link() -> Value {
     let browser = Browser::open().await;
     browser.sign_in(&home, people::OFFICER).await;
     browser.enrol(&cluster, &home, "workstation", "ws-tikhaya-1").await;
-    browser.client.issue_cmd(Narrow).await.expect("Chromium's own command");
+    browser.client.issue_cmd(Throttle).await.expect("Chromium's own command");
     browser.see("#strip .window", "1").await;
     let began = Instant::now();
     browser.go(&format!("{home}/desk")).await;

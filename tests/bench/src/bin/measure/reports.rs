@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 const WORKERS: u32 = 64;
 /// Whether collection is on in each phase. The order gives neither setting the younger database or a quieter
 /// minute.
-const KEEPS: [bool; 8] = [false, true, true, false, true, false, false, true];
+const COLLECTS: [bool; 8] = [false, true, true, false, true, false, false, true];
 
 /// Takes one case after another through its whole life, a command a turn; a third of the commands give a fact.
 struct Officer {
@@ -60,7 +60,7 @@ fn officers(cluster: &Cluster, leader: u64, phase: u32) -> Vec<Officer> {
 /// Eight phases of so many seconds each.
 pub async fn reports(seconds: u32) -> Value {
     let mut cluster = Cluster::start(3).await;
-    queue::levelled(&cluster).await;
+    queue::wait_level(&cluster).await;
     let leader = cluster.wait_ready().await.0;
     let (mut workers, begun) = (officers(&cluster, leader, 0), Instant::now());
     let flat_out = workers.iter_mut().map(async |worker| {
@@ -72,7 +72,7 @@ pub async fn reports(seconds: u32) -> Value {
     let turns: u32 = futures::future::join_all(flat_out).await.into_iter().sum();
     let rate = ((f64::from(turns) / begun.elapsed().as_secs_f64() / 2.0) as u32).max(1);
     let (mut without, mut with, mut phases) = (Vec::new(), Vec::new(), Vec::new());
-    for (phase, keep) in (1..).zip(KEEPS) {
+    for (phase, keep) in (1..).zip(COLLECTS) {
         cluster.set("reports", "keep", keep);
         for node in cluster.ids() {
             cluster.terminate(node).await;

@@ -22,7 +22,7 @@ use std::{
 /// Number of requests that each case sends in one call.
 const CLICK: u64 = 4;
 /// Officers who click at once.
-const ASKERS: usize = 16;
+const SENDERS: usize = 16;
 /// Commands per second of the officers' background load.
 const RATE: u32 = 100;
 const WARM_UP_SECONDS: u32 = 3;
@@ -30,14 +30,14 @@ const USUAL_SECONDS: u32 = 15;
 /// Timeout for a run that makes no progress.
 const WITHIN: Duration = Duration::from_secs(3_600);
 
-async fn figures(admin: &Desk) -> proto::ChannelFigures {
+async fn stats(admin: &Desk) -> proto::ChannelFigures {
     let request = proto::ShowChannelRequest { channel: CHANNEL.into(), read: None };
     admin.call(request).await.expect("the channel is there").figures.unwrap_or_default()
 }
 
 async fn until(admin: &Desk, what: &str, holds: impl Fn(&proto::ChannelFigures) -> bool) {
     eventually(what, WITHIN, async || {
-        let figures = figures(admin).await;
+        let figures = stats(admin).await;
         assert_eq!((figures.dead, figures.parked), (0, 0), "{figures:?}");
         if holds(&figures) { Ok(()) } else { Err(figures) }
     })
@@ -45,17 +45,18 @@ async fn until(admin: &Desk, what: &str, holds: impl Fn(&proto::ChannelFigures) 
 }
 
 /// Makes every case send `CLICK` requests for its applicant's charges. Returns the total number of requests.
-async fn ask(cluster: &Cluster, cases: &[String]) -> u64 {
+async fn send_requests(cluster: &Cluster, cases: &[String]) -> u64 {
     let (clients, next) = (crate::clients(cluster), Cell::new(0));
     let request = proto::KindRequest { kind: "gmp.charges-by-payer".into(), ..Default::default() };
-    let askers = (0..ASKERS).map(async |n| {
+    let senders = (0..SENDERS).map(async |n| {
         while let Some(case) = cases.get(next.replace(next.get() + 1)) {
             let requests = vec![request.clone(); CLICK as usize];
-            let ask = proto::AskKindsRequest { case_id: case.clone(), requests, ..Default::default() };
-            crate::write(&clients[n % clients.len()], ask).await;
+            let send_requests =
+                proto::AskKindsRequest { case_id: case.clone(), requests, ..Default::default() };
+            crate::write(&clients[n % clients.len()], send_requests).await;
         }
     });
-    futures::future::join_all(askers).await;
+    futures::future::join_all(senders).await;
     cases.len() as u64 * CLICK
 }
 
@@ -88,7 +89,7 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
     let (admin, clients) = (cluster.admin(), crate::clients(&cluster));
     let cases = crate::open_cases(&clients, messages.div_ceil(CLICK), 0).await;
     let begun = Instant::now();
-    let messages = ask(&cluster, &cases).await;
+    let messages = send_requests(&cluster, &cases).await;
     until(&admin, "all answers", |figures| figures.ended_total >= messages).await;
     rig.counted("accepted", messages).await;
     let seconds = begun.elapsed().as_secs_f64();
@@ -98,7 +99,7 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
     rig.order(json!({"do": "hold"})).await;
     let cases = crate::open_cases(&clients, backlog.div_ceil(CLICK), 100_000).await;
     let begun = Instant::now();
-    let backlog = ask(&cluster, &cases).await;
+    let backlog = send_requests(&cluster, &cases).await;
     until(&admin, "all requests at SMEV", |figures| u64::from(figures.awaiting) >= backlog).await;
     let (sending, leader_mib) = (begun.elapsed().as_secs_f64(), resident_mib(&cluster, leader));
     eprintln!("{backlog} requests sent in {sending:.1} s");
@@ -107,14 +108,14 @@ pub async fn smev(messages: u64, backlog: u64) -> Value {
     let usual = paced(&mut workers, RATE, USUAL_SECONDS).await;
     rig.order(json!({"do": "release"})).await;
     let (begun, mut beside) = (Instant::now(), Vec::new());
-    while figures(&admin).await.live > 0 {
+    while stats(&admin).await.live > 0 {
         assert!(begun.elapsed() < WITHIN, "the backlog is not taken in");
         beside.extend(paced(&mut workers, RATE, 1).await);
     }
     let taking = begun.elapsed().as_secs_f64();
     rig.drained().await;
     answered(&cluster, &cases).await;
-    let (counts, figures) = (rig.counts().await, figures(&admin).await);
+    let (counts, figures) = (rig.counts().await, stats(&admin).await);
     assert!(counts["requests"] == messages + backlog && figures.letters == 0, "{counts} {figures:?}");
     let rate = |count: u64, seconds: f64| (count as f64 / seconds).round();
     json!({

@@ -63,9 +63,9 @@ pub fn ratio(one: Option<Duration>, other: Option<Duration>) -> Option<f64> {
 
 /// A node's Prometheus metrics, keyed by name with labels.
 #[derive(Debug, Default)]
-pub struct Page(BTreeMap<String, f64>);
+pub struct Metrics(BTreeMap<String, f64>);
 
-impl Page {
+impl Metrics {
     pub async fn of(cluster: &Cluster, node: u64) -> Self {
         let text = http::get(cluster.entry(node).health, "/metrics").await.expect("a node shows its figures");
         let samples = text.lines().filter(|line| !line.starts_with('#')).filter_map(|line| {

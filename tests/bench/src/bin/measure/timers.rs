@@ -11,7 +11,7 @@
 
 use crate::{
     OPENERS, clients, open_cases_of,
-    stats::{Page, Worker, millis, paced, percentile, ratio, resident_mib, summary},
+    stats::{Metrics, Worker, millis, paced, percentile, ratio, resident_mib, summary},
     write,
 };
 use futures::StreamExt;
@@ -54,7 +54,7 @@ pub async fn timers(count: u64) -> Value {
     let mut cluster = Cluster::prepare(3);
     cluster.start_all();
     cluster.wait_ready().await;
-    furnish(&cluster).await;
+    set_up(&cluster).await;
     let clients = clients(&cluster);
     let cases = count.div_ceil(TIMERS_A_CASE);
     let begun = Instant::now();
@@ -100,8 +100,8 @@ impl Phase {
             "command": summary(&self.commands),
             "timers_fired_late_by_seconds_at_most": self.late,
             "leader_mib": self.leader_mib,
-            "follower_ready_ms": self.follower.told(),
-            "cluster_writes_again_ms": self.whole.told(),
+            "follower_ready_ms": self.follower.to_json(),
+            "cluster_writes_again_ms": self.whole.to_json(),
         })
     }
 }
@@ -111,7 +111,7 @@ impl Phase {
 struct Restarts(Vec<Duration>);
 
 impl Restarts {
-    fn told(&self) -> Vec<f64> {
+    fn to_json(&self) -> Vec<f64> {
         self.0.iter().copied().map(millis).collect()
     }
 
@@ -137,9 +137,9 @@ async fn phase(cluster: &mut Cluster, number: u32) -> Phase {
     let leader = cluster.wait_ready().await.0;
     let mut workers = officers(cluster, leader, number);
     paced(&mut workers, RATE, WARM_UP_SECONDS).await;
-    let before = Page::of(cluster, leader).await;
+    let before = Metrics::of(cluster, leader).await;
     let ((), commands) = tokio::join!(put_off_all(cluster, leader), paced(&mut workers, RATE, SECONDS));
-    let after = Page::of(cluster, leader).await;
+    let after = Metrics::of(cluster, leader).await;
     assert_eq!(cluster.leader().await, leader, "leadership moved: measure again");
     let earlier = before.by_label(FAMILY, "le");
     let late: BTreeMap<String, f64> = after
@@ -235,11 +235,11 @@ async fn put_off_all(cluster: &Cluster, leader: u64) {
 
 /// Loads the shipped catalogue and directory, services that require no documents, and offices for postponed
 /// visitors.
-async fn furnish(cluster: &Cluster) {
+async fn set_up(cluster: &Cluster) {
     let mut files = shipped_catalogue();
     files.push(proto::CatalogueFile { path: "services/measured.toml".into(), text: catalogue() });
     cluster.fill_with(&files).await;
-    queue::levelled(cluster).await;
+    queue::wait_level(cluster).await;
     let admin = cluster.admin();
     let mut codes = vec![people::QUIET_OFFICE.to_owned()];
     for number in 0..OFFICES {

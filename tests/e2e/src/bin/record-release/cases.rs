@@ -1,6 +1,6 @@
 //! Cases of made-up people: some that have grown old, and some in every state.
 
-use crate::{SOON, recorder::Teller};
+use crate::{SOON, recorder::Recorder};
 use okno_e2e::{eventually, people};
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ pub const OFFICER: &str = "operator/lipova";
 const DOCUMENTS: [&str; 3] = ["application", "passport", "title"];
 
 /// The sequence of steps for each of today's cases.
-const LIVES: [&[&str]; 18] = [
+const HISTORIES: [&[&str]; 18] = [
     &[],
     &["accept"],
     &["accept", "ask"],
@@ -84,57 +84,57 @@ fn applicant(n: u32) -> Value {
 }
 
 /// A draft with its documents; `more` is added to the request.
-pub async fn open(teller: &Teller<'_>, who: &str, n: u32, more: Value) -> String {
+pub async fn open(recorder: &Recorder<'_>, who: &str, n: u32, more: Value) -> String {
     let mut request = json!({"office": people::QUIET_OFFICE, "service": people::SERVICE,
         "applicants": [applicant(n)], "note": format!("Дело {n}")});
     request.as_object_mut().expect("an object").extend(more.as_object().cloned().unwrap_or_default());
-    let opened = teller.tell(who, "CaseService/OpenCase", request).await;
+    let opened = recorder.mutate(who, "CaseService/OpenCase", request).await;
     let case = opened["case_id"].as_str().expect("an id").to_owned();
     for kind in DOCUMENTS {
         let document = json!({"case_id": case, "kind": kind, "form": "DOCUMENT_FORM_ORIGINAL", "sheets": 2,
             "reference": "0000 000001 от 2010-03-01", "note": "Без исправлений"});
-        teller.tell(who, "CaseService/AddDocument", document).await;
+        recorder.mutate(who, "CaseService/AddDocument", document).await;
     }
     case
 }
 
-pub async fn advance(teller: &Teller<'_>, case: &str, steps: &[&str]) {
+pub async fn advance(recorder: &Recorder<'_>, case: &str, steps: &[&str]) {
     for name in steps {
         let mut request = step(name);
         request["case_id"] = case.into();
-        teller.tell(OFFICER, "CaseService/AdvanceCase", request).await;
+        recorder.mutate(OFFICER, "CaseService/AdvanceCase", request).await;
     }
 }
 
 /// Creates the first day's cases: one never decided, one never resumed and one abandoned as a draft.
-pub async fn long_ago(teller: &Teller<'_>) -> [String; 3] {
-    let late = open(teller, OFFICER, 100, Value::Null).await;
-    advance(teller, &late, &["accept", "send"]).await;
-    let suspended = open(teller, OFFICER, 101, Value::Null).await;
-    advance(teller, &suspended, &["accept", "send", "suspend"]).await;
-    let draft = open(teller, OFFICER, 102, Value::Null).await;
+pub async fn long_ago(recorder: &Recorder<'_>) -> [String; 3] {
+    let late = open(recorder, OFFICER, 100, Value::Null).await;
+    advance(recorder, &late, &["accept", "send"]).await;
+    let suspended = open(recorder, OFFICER, 101, Value::Null).await;
+    advance(recorder, &suspended, &["accept", "send", "suspend"]).await;
+    let draft = open(recorder, OFFICER, 102, Value::Null).await;
     let number = json!({"case_id": draft, "document_number": 3});
-    teller.tell(OFFICER, "CaseService/RemoveDocument", number).await;
+    recorder.mutate(OFFICER, "CaseService/RemoveDocument", number).await;
     [late, suspended, draft]
 }
 
 /// Waits until timers have flagged the old cases' deadline and suspension as over.
-pub async fn have_aged(teller: &Teller<'_>, [late, suspended, _]: &[String; 3]) {
+pub async fn have_aged(recorder: &Recorder<'_>, [late, suspended, _]: &[String; 3]) {
     eventually("the cases are marked", SOON, async || {
         let mut cases = Vec::new();
         for case in [late, suspended] {
-            let read = teller.read(OFFICER, "CaseService/GetCase", json!({"case_id": case})).await;
+            let read = recorder.read(OFFICER, "CaseService/GetCase", json!({"case_id": case})).await;
             cases.push(read["case"].clone());
         }
-        let marks = (&cases[0]["deadline"]["passed"], &cases[1]["suspension_over"]);
-        if marks == (&json!(true), &json!(true)) { Ok(()) } else { Err(format!("{marks:?}")) }
+        let flags = (&cases[0]["deadline"]["passed"], &cases[1]["suspension_over"]);
+        if flags == (&json!(true), &json!(true)) { Ok(()) } else { Err(format!("{flags:?}")) }
     })
     .await;
 }
 
-pub async fn in_every_state(teller: &Teller<'_>) {
-    for (n, steps) in (1..).zip(LIVES) {
-        let case = open(teller, OFFICER, n, Value::Null).await;
-        advance(teller, &case, steps).await;
+pub async fn in_every_state(recorder: &Recorder<'_>) {
+    for (n, steps) in (1..).zip(HISTORIES) {
+        let case = open(recorder, OFFICER, n, Value::Null).await;
+        advance(recorder, &case, steps).await;
     }
 }

@@ -22,7 +22,7 @@ use okno_e2e::{
     plan::Plan,
     released::{Record, at, contracts, now, set_clock, verified},
 };
-use recorder::Teller;
+use recorder::Recorder;
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -74,21 +74,21 @@ async fn record(name: &str, folder: &Path, young: bool) {
         cluster.start_all();
     }
     cluster.wait_ready().await;
-    let told = {
-        let teller = Teller::new(&cluster, contracts(name));
+    let recorded = {
+        let recorder = Recorder::new(&cluster, contracts(name));
         if young {
-            fortnight_of_the_young(&teller).await
+            fortnight_of_the_young(&recorder).await
         } else {
-            fortnight(&teller).await
+            fortnight(&recorder).await
         }
-        teller.told()
+        recorder.recorded()
     };
     // Restart, so that the responses do not depend on state that is only in memory.
     assert!(cluster.terminate(1).await.success());
     cluster.start_all();
     cluster.wait_ready().await;
-    let mut answers = queries::all(&Teller::new(&cluster, contracts(name)), young).await;
-    answers.extend(told);
+    let mut answers = queries::all(&Recorder::new(&cluster, contracts(name)), young).await;
+    answers.extend(recorded);
     assert!(cluster.terminate(1).await.success());
 
     let data = cluster.entry(1).data.clone();
@@ -103,27 +103,27 @@ async fn record(name: &str, folder: &Path, young: bool) {
 }
 
 /// Two working weeks up to the middle of a day.
-async fn fortnight(teller: &Teller<'_>) {
-    okno_e2e::queue::levelled(teller.cluster()).await;
-    teller.cluster().fill().await;
-    hall::furnish(teller).await;
-    let old = cases::long_ago(teller).await;
+async fn fortnight(recorder: &Recorder<'_>) {
+    okno_e2e::queue::wait_level(recorder.cluster()).await;
+    recorder.cluster().fill().await;
+    hall::set_up(recorder).await;
+    let old = cases::long_ago(recorder).await;
     set_clock(moment("2026-11-23T02:40:00Z"));
-    hall::yesterday(teller).await;
+    hall::yesterday(recorder).await;
     set_clock(moment("2026-11-24T03:50:00Z"));
-    cases::have_aged(teller, &old).await;
-    hall::yesterday_is_over(teller).await;
-    cases::in_every_state(teller).await;
-    exchange::today(teller).await;
-    hall::today(teller).await;
+    cases::have_aged(recorder, &old).await;
+    hall::yesterday_is_over(recorder).await;
+    cases::in_every_state(recorder).await;
+    exchange::today(recorder).await;
+    hall::today(recorder).await;
 }
 
 /// Plays the fortnight at feature level 1, which has only cases and plain tickets.
-async fn fortnight_of_the_young(teller: &Teller<'_>) {
-    teller.cluster().fill().await;
+async fn fortnight_of_the_young(recorder: &Recorder<'_>) {
+    recorder.cluster().fill().await;
     set_clock(moment("2026-11-24T03:50:00Z"));
-    cases::in_every_state(teller).await;
-    hall::plain(teller).await;
+    cases::in_every_state(recorder).await;
+    hall::plain(recorder).await;
 }
 
 /// Keeps a new cluster at feature level 1 by killing it before it raises its level, which happens within the

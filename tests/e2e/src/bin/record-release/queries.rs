@@ -3,36 +3,36 @@
 use crate::{
     cases::OFFICER,
     hall::{TODAY, TOMORROW, YESTERDAY},
-    recorder::Teller,
+    recorder::Recorder,
 };
 use okno_e2e::{
     channel::CHANNEL,
     people::{self, BUSY_OFFICE, QUIET_OFFICE as OFFICE},
-    released::{Answered, Question},
+    released::{RecordedCall, RecordedExchange},
 };
 use serde_json::{Value, json};
 
 const ADMIN: &str = "admin/dev";
 
 /// Runs all queries. `young` omits those that need a feature level above 1.
-pub async fn all(teller: &Teller<'_>, young: bool) -> Vec<Answered> {
+pub async fn all(recorder: &Recorder<'_>, young: bool) -> Vec<RecordedExchange> {
     let mut answers = Vec::new();
-    let mut questions = furniture(young);
+    let mut questions = base_queries(young);
     if !young {
-        questions.extend(channel(teller).await);
+        questions.extend(channel(recorder).await);
     }
-    questions.extend(cases(teller, young).await);
+    questions.extend(cases(recorder, young).await);
     for question in questions {
-        answers.push(teller.ask(&question).await);
+        answers.push(recorder.query(&question).await);
     }
     answers
 }
 
 /// Returns the queries for the catalogue, the directory, the system journal and the queue.
-fn furniture(young: bool) -> Vec<Question> {
-    let admin = |method: &str, request: Value| Question::new(ADMIN, method, request);
+fn base_queries(young: bool) -> Vec<RecordedCall> {
+    let admin = |method: &str, request: Value| RecordedCall::new(ADMIN, method, request);
     let queue =
-        |method: &str, request: Value| Question::new(OFFICER, &format!("QueueService/{method}"), request);
+        |method: &str, request: Value| RecordedCall::new(OFFICER, &format!("QueueService/{method}"), request);
     let mut all = vec![
         admin("CatalogueService/ListServices", json!({"page_size": 200})),
         admin("CatalogueService/GetService", json!({"code": people::SERVICE})),
@@ -62,47 +62,47 @@ fn furniture(young: bool) -> Vec<Question> {
     all
 }
 
-async fn channel(teller: &Teller<'_>) -> Vec<Question> {
-    let ask =
-        |method: &str, request: Value| Question::new(ADMIN, &format!("ChannelService/{method}"), request);
+async fn channel(recorder: &Recorder<'_>) -> Vec<RecordedCall> {
+    let query =
+        |method: &str, request: Value| RecordedCall::new(ADMIN, &format!("ChannelService/{method}"), request);
     let (dead, parked) = (
-        ask("ListDeadLetters", json!({"channel": CHANNEL})),
-        ask("ListParkedLetters", json!({"channel": CHANNEL})),
+        query("ListDeadLetters", json!({"channel": CHANNEL})),
+        query("ListParkedLetters", json!({"channel": CHANNEL})),
     );
-    let mut all = vec![ask("ListChannels", json!({})), ask("ShowChannel", json!({"channel": CHANNEL}))];
-    for letter in list(&teller.ask(&dead).await.answers[0], "letters") {
+    let mut all = vec![query("ListChannels", json!({})), query("ShowChannel", json!({"channel": CHANNEL}))];
+    for letter in list(&recorder.query(&dead).await.answers[0], "letters") {
         for body in list(letter, "received") {
             let attempt = json!({"message_id": letter["message_id"], "body": body["number"]});
-            all.push(ask("GetChannelBody", json!({"channel": CHANNEL, "attempt": attempt})));
+            all.push(query("GetChannelBody", json!({"channel": CHANNEL, "attempt": attempt})));
         }
     }
-    for letter in list(&teller.ask(&parked).await.answers[0], "letters") {
-        all.push(ask("GetChannelBody", json!({"channel": CHANNEL, "letter": letter["number"]})));
+    for letter in list(&recorder.query(&parked).await.answers[0], "letters") {
+        all.push(query("GetChannelBody", json!({"channel": CHANNEL, "letter": letter["number"]})));
     }
     all.extend([dead, parked]);
     all
 }
 
 /// The lists of cases, and each with its history and every body it has sent or received.
-async fn cases(teller: &Teller<'_>, young: bool) -> Vec<Question> {
-    let ask = |method: &str, request: Value| Question::new(OFFICER, method, request);
+async fn cases(recorder: &Recorder<'_>, young: bool) -> Vec<RecordedCall> {
+    let query = |method: &str, request: Value| RecordedCall::new(OFFICER, method, request);
     let by_office = json!({"filter": {"office": {"office": OFFICE}}, "page_size": 200});
     let by_state =
         json!({"filter": {"office": {"office": OFFICE, "state": "CASE_STATE_SUSPENDED"}}, "page_size": 200});
     let by_deadline = json!({"filter": {"deadline": {"office": OFFICE}}, "page_size": 200});
     let by_applicant = json!({"filter": {"applicant": people::snils(6)}, "page_size": 200});
-    let mut all: Vec<Question> = [by_office, by_state, by_deadline, by_applicant]
-        .map(|request| ask("CaseService/ListCases", request))
+    let mut all: Vec<RecordedCall> = [by_office, by_state, by_deadline, by_applicant]
+        .map(|request| query("CaseService/ListCases", request))
         .into();
-    for case in list(&teller.ask(&all[0]).await.answers[0], "cases") {
+    for case in list(&recorder.query(&all[0]).await.answers[0], "cases") {
         let case = json!({"case_id": case["case_id"]});
-        all.push(ask("CaseService/GetCase", case.clone()));
-        all.push(ask("CaseService/GetCaseHistory", case.clone()));
+        all.push(query("CaseService/GetCase", case.clone()));
+        all.push(query("CaseService/GetCaseHistory", case.clone()));
         if young {
             continue;
         }
-        let exchanges = ask("ExchangeService/ListExchanges", case.clone());
-        let answer = teller.ask(&exchanges).await.answers.remove(0);
+        let exchanges = query("ExchangeService/ListExchanges", case.clone());
+        let answer = recorder.query(&exchanges).await.answers.remove(0);
         all.push(exchanges);
         let mut bodies: Vec<&Value> = Vec::new();
         for exchange in list(&answer, "exchanges") {
@@ -112,7 +112,7 @@ async fn cases(teller: &Teller<'_>, young: bool) -> Vec<Question> {
         bodies.extend(list(&answer, "letters").iter().map(|letter| &letter["body"]));
         for body in bodies.into_iter().filter(|body| !body.is_null()) {
             let request = json!({"case_id": case["case_id"], "body": body});
-            all.push(ask("ExchangeService/GetMessageBody", request));
+            all.push(query("ExchangeService/GetMessageBody", request));
         }
     }
     all

@@ -4,7 +4,7 @@
 use okno_e2e::{
     cluster::Cluster,
     eventually,
-    released::{Answered, Callers, Question},
+    released::{Callers, RecordedCall, RecordedExchange},
 };
 use prost_reflect::DescriptorPool;
 use serde_json::Value;
@@ -13,14 +13,14 @@ use tonic::Code;
 
 const SOON: Duration = Duration::from_secs(30);
 
-pub struct Teller<'a> {
+pub struct Recorder<'a> {
     callers: Callers<'a>,
-    told: RefCell<Vec<Answered>>,
+    recorded: RefCell<Vec<RecordedExchange>>,
 }
 
-impl<'a> Teller<'a> {
+impl<'a> Recorder<'a> {
     pub fn new(cluster: &'a Cluster, contracts: DescriptorPool) -> Self {
-        Self { callers: Callers::new(cluster, contracts), told: RefCell::default() }
+        Self { callers: Callers::new(cluster, contracts), recorded: RefCell::default() }
     }
 
     pub fn cluster(&self) -> &'a Cluster {
@@ -28,12 +28,12 @@ impl<'a> Teller<'a> {
     }
 
     /// Returns all recorded mutating calls with their responses.
-    pub fn told(self) -> Vec<Answered> {
-        self.told.into_inner()
+    pub fn recorded(self) -> Vec<RecordedExchange> {
+        self.recorded.into_inner()
     }
 
     /// Makes a change; it must succeed.
-    pub async fn tell(&self, who: &str, method: &str, request: Value) -> Value {
+    pub async fn mutate(&self, who: &str, method: &str, request: Value) -> Value {
         let answered = eventually(method, SOON, async || {
             match self.callers.change(who, method, request.clone()).await {
                 // The call was not applied: cluster time has not yet caught up with a clock that was just
@@ -45,24 +45,24 @@ impl<'a> Teller<'a> {
         })
         .await;
         let answer = answered.answers[0].clone();
-        self.told.borrow_mut().push(answered);
+        self.recorded.borrow_mut().push(answered);
         answer
     }
 
     /// Removes the last call from the recording, so that it is not replayed.
     pub fn forget_last(&self) {
-        self.told.borrow_mut().pop();
+        self.recorded.borrow_mut().pop();
     }
 
     /// Makes a query, which must succeed.
-    pub async fn ask(&self, question: &Question) -> Answered {
-        let answers = self.callers.ask(question).await;
+    pub async fn query(&self, question: &RecordedCall) -> RecordedExchange {
+        let answers = self.callers.call(question).await;
         let answers = answers.unwrap_or_else(|status| panic!("{question:?}: {status}"));
-        Answered { question: question.clone(), answers }
+        RecordedExchange { question: question.clone(), answers }
     }
 
     /// Makes a unary query and returns its response.
     pub async fn read(&self, who: &str, method: &str, request: Value) -> Value {
-        self.ask(&Question::new(who, method, request)).await.answers.remove(0)
+        self.query(&RecordedCall::new(who, method, request)).await.answers.remove(0)
     }
 }

@@ -5,10 +5,10 @@ pub mod protocol;
 pub mod settings;
 pub(crate) mod token;
 
-use self::protocol::{Esia, Fault};
-use super::{Shared, known, own, target};
+use self::protocol::{Esia, EsiaError};
+use super::{Authenticator, canonical_id, own_account, target};
 use crate::{
-    attempts::Tries,
+    attempts::AttemptLimiter,
     backend::{Backend, WriteRequest},
     failure::Failure,
     middleware::CallContext,
@@ -38,34 +38,34 @@ use tokio::sync::Semaphore;
 const CODE_BYTES_MAX: usize = 4_096;
 /// The maximum number of signatures that one IP address may trigger per hour. A sign-in needs two, and a
 /// hundred people may share an address.
-const SIGNATURES_OF_ADDRESS: u32 = 2_000;
+const SIGNATURES_PER_ADDRESS: u32 = 2_000;
 /// The maximum number of concurrent authorization code exchanges.
 const EXCHANGES_MAX: usize = 32;
-/// The number of code exchanges that are cached, each for [`REMEMBERED_FOR`]. A code can be used only once,
+/// The number of code exchanges that are cached, each for [`CACHE_TTL`]. A code can be used only once,
 /// but a call is retried when ESIA is slow or the leader changes.
-const REMEMBERED: NonZeroUsize = NonZeroUsize::new(1_024).expect("not zero");
-const REMEMBERED_FOR: Duration = Duration::from_secs(60);
+const CACHE_SIZE: NonZeroUsize = NonZeroUsize::new(1_024).expect("not zero");
+const CACHE_TTL: Duration = Duration::from_secs(60);
 
 /// An exchange of an authorization code for an oid. It continues if its caller gives up, and a retry awaits
 /// the same exchange.
-type Exchange = futures::future::Shared<BoxFuture<'static, Result<u64, Fault>>>;
+type Exchange = futures::future::Shared<BoxFuture<'static, Result<u64, EsiaError>>>;
 
-struct Door {
-    accounts: Arc<Shared>,
+struct EsiaState {
+    accounts: Arc<Authenticator>,
     web: WebSection,
-    signatures: Tries,
+    signatures: AttemptLimiter,
     exchanges: Arc<Semaphore>,
     /// Recent exchanges and their start times. The key is the session being opened or the account being
     /// linked, and the code.
-    people: Mutex<LruCache<(String, String), (Exchange, Instant)>>,
+    cache: Mutex<LruCache<(String, String), (Exchange, Instant)>>,
 }
 
-impl Door {
+impl EsiaState {
     /// Returns the ESIA client if ESIA is configured and the caller's address is within its rate limit. Each
     /// call counts against that limit.
     async fn esia<'a>(&'a self, backend: &'a Backend, context: &CallContext) -> Result<Esia<'a>, Failure> {
-        backend.needs_level(context, level::STATE).await?;
-        let signer = backend.signer().filter(|_| self.web.esia.is_on()).ok_or_else(|| {
+        backend.require_level(context, level::STATE).await?;
+        let signer = backend.signer().filter(|_| self.web.esia.is_enabled()).ok_or_else(|| {
             Failure::refused(
                 FailedPrecondition,
                 "ESIA_OFF",
@@ -75,12 +75,12 @@ impl Door {
         })?;
         let (address, now) = (context.connection.remote.ip().to_string(), Instant::now());
         self.signatures.check(&address, now).map_err(|wait| super::locked(wait.as_secs() + 1))?;
-        self.signatures.failed(&address, now);
+        self.signatures.record_failure(&address, now);
         Ok(Esia { settings: &self.web.esia, signer })
     }
 
     /// Exchanges an authorization code for the person's oid, or awaits the cached exchange of the same code.
-    async fn person(
+    async fn resolve_oid(
         &self,
         backend: &Backend,
         context: &CallContext,
@@ -92,43 +92,46 @@ impl Door {
             return Err(Failure::field("code", "от 1 до 4096 байт", "expected 1 to 4096 bytes"));
         }
         let exchange = {
-            let (mut people, key) = (self.people.lock(), (session.to_owned(), code.clone()));
-            if people.peek(&key).is_some_and(|(_, at)| at.elapsed() > REMEMBERED_FOR) {
-                people.pop(&key);
+            let (mut cache, key) = (self.cache.lock(), (session.to_owned(), code.clone()));
+            if cache.peek(&key).is_some_and(|(_, at)| at.elapsed() > CACHE_TTL) {
+                cache.pop(&key);
             }
-            people.get_or_insert(key, || (self.exchange(&esia, code), Instant::now())).0.clone()
+            cache.get_or_insert(key, || (self.exchange(&esia, code), Instant::now())).0.clone()
         };
         exchange.await.map_err(|fault| refused(backend, context, &fault))
     }
 
     fn exchange(&self, esia: &Esia<'_>, code: String) -> Exchange {
         let (settings, signer) = (esia.settings.clone(), esia.signer.clone());
-        let place = self.exchanges.clone().try_acquire_owned();
+        let permit = self.exchanges.clone().try_acquire_owned();
         let task = tokio::spawn(async move {
-            let _place = place.map_err(|_| Fault::Away(format!("{EXCHANGES_MAX} sign-ins wait for ESIA")))?;
-            Esia { settings: &settings, signer: &signer }.person(&code).await
+            let _place = permit
+                .map_err(|_| EsiaError::Unavailable(format!("{EXCHANGES_MAX} sign-ins wait for ESIA")))?;
+            Esia { settings: &settings, signer: &signer }.exchange_code(&code).await
         });
-        task.map(|ended| ended.unwrap_or_else(|error| Err(Fault::Away(error.to_string())))).boxed().shared()
+        task.map(|ended| ended.unwrap_or_else(|error| Err(EsiaError::Unavailable(error.to_string()))))
+            .boxed()
+            .shared()
     }
 }
 
-fn refused(backend: &Backend, context: &CallContext, fault: &Fault) -> Failure {
+fn refused(backend: &Backend, context: &CallContext, fault: &EsiaError) -> Failure {
     tracing::warn!(%fault, "a sign-in through ESIA has failed");
     let failure = match fault {
         // This is a refusal because the code may already be spent, so a retry would not help.
-        Fault::Away(_) => Failure::refused(
+        EsiaError::Unavailable(_) => Failure::refused(
             FailedPrecondition,
             "ESIA_AWAY",
             "Вход через Госуслуги сейчас не работает: войдите по паролю или попробуйте позже",
             "ESIA or the signer does not answer: use the password, or try later",
         ),
-        Fault::Refused(_) => Failure::refused(
+        EsiaError::Refused(_) => Failure::refused(
             PermissionDenied,
             "ESIA_REFUSES",
             "Госуслуги не подтвердили вход: начните заново",
             "ESIA does not take the code: begin again",
         ),
-        Fault::Untrue(_) => Failure::refused(
+        EsiaError::Invalid(_) => Failure::refused(
             PermissionDenied,
             "ESIA_UNTRUE",
             "Ответ Госуслуг не прошёл проверку: войдите по паролю и сообщите администратору",
@@ -141,12 +144,12 @@ fn refused(backend: &Backend, context: &CallContext, fault: &Fault) -> Failure {
 
 /// Returns the ids of the people whose accounts are linked to `oid`, using a linearizable read.
 async fn linked(backend: &Backend, context: &CallContext, oid: u64) -> Result<Vec<String>, Failure> {
-    backend.read_point(context, None).await?;
-    let accounts = backend.query.accounts_of_esia(oid).map_err(|error| backend.unreadable(error))?;
+    backend.read_barrier(context, None).await?;
+    let accounts = backend.query.accounts_of_esia(oid).map_err(|error| backend.storage_failure(error))?;
     Ok(accounts.iter().filter_map(Account::holder).map(|(_, id)| id.to_owned()).collect())
 }
 
-fn taken() -> Failure {
+fn oid_taken() -> Failure {
     Failure::refused(
         FailedPrecondition,
         "ESIA_TAKEN",
@@ -157,46 +160,55 @@ fn taken() -> Failure {
 
 /// Refuses if `oid` is linked to an account other than `id`. Two concurrent requests can both pass this
 /// check, and then neither account can sign in through ESIA.
-async fn expect_free(backend: &Backend, context: &CallContext, oid: u64, id: &str) -> Result<(), Failure> {
-    if linked(backend, context, oid).await?.iter().all(|other| other == id) { Ok(()) } else { Err(taken()) }
+async fn expect_oid_free(
+    backend: &Backend,
+    context: &CallContext,
+    oid: u64,
+    id: &str,
+) -> Result<(), Failure> {
+    if linked(backend, context, oid).await?.iter().all(|other| other == id) {
+        Ok(())
+    } else {
+        Err(oid_taken())
+    }
 }
 
 /// Registers the handlers of `okno.v1.EsiaService`. Wrong passwords count against the limit in `accounts`.
-pub(super) fn routes(routes: &mut Routes, accounts: Arc<Shared>, web: &WebSection) {
-    let door = Arc::new(Door {
+pub(super) fn routes(routes: &mut Routes, accounts: Arc<Authenticator>, web: &WebSection) {
+    let esia_state = Arc::new(EsiaState {
         accounts,
         web: web.clone(),
-        signatures: Tries::new(SIGNATURES_OF_ADDRESS),
+        signatures: AttemptLimiter::new(SIGNATURES_PER_ADDRESS),
         exchanges: Arc::new(Semaphore::new(EXCHANGES_MAX)),
-        people: Mutex::new(LruCache::new(REMEMBERED)),
+        cache: Mutex::new(LruCache::new(CACHE_SIZE)),
     });
     routes.online().write(set_esia_link);
-    routes.online().with(door).unary(begin_esia).unary(sign_in_by_esia).unary(link_esia);
+    routes.online().with(esia_state).unary(begin_esia).unary(sign_in_by_esia).unary(link_esia);
 }
 
 async fn begin_esia(
-    (backend, door): (Arc<NodeBackend>, Arc<Door>),
+    (backend, esia_state): (Arc<NodeBackend>, Arc<EsiaState>),
     context: CallContext,
     message: v1::BeginEsiaRequest,
 ) -> Result<v1::BeginEsiaResponse, Failure> {
     let state = message.state.parse();
     let state = state.map_err(|_| Failure::field("state", "ожидается UUID", "expected a UUID"))?;
-    let url = door.esia(&backend, &context).await?.page(state).await;
+    let url = esia_state.esia(&backend, &context).await?.sign_in_url(state).await;
     Ok(v1::BeginEsiaResponse { url: url.map_err(|fault| refused(&backend, &context, &fault))? })
 }
 
 async fn sign_in_by_esia(
-    (backend, door): (Arc<NodeBackend>, Arc<Door>),
+    (backend, esia_state): (Arc<NodeBackend>, Arc<EsiaState>),
     context: CallContext,
     mut message: v1::SignInByEsiaRequest,
 ) -> Result<v1::SignInByEsiaResponse, Failure> {
-    let session = session_id(&message.secret).ok_or_else(super::no_secret)?;
+    let session = session_id(&message.secret).ok_or_else(super::invalid_secret)?;
     // Secrets are excluded from the request hash, which is stored for deduplication.
     let code = std::mem::take(&mut message.code);
     let secret = std::mem::replace(&mut message.secret, session.clone());
     let meta = message.meta.take();
     let request = WriteRequest::of(&context, meta, &message)?;
-    let oid = door.person(&backend, &context, &session, code).await?;
+    let oid = esia_state.resolve_oid(&backend, &context, &session, code).await?;
     let id = match &linked(&backend, &context, oid).await?[..] {
         [id] => id.clone(),
         [] => {
@@ -205,15 +217,15 @@ async fn sign_in_by_esia(
                 refuse(okno_domain::refusal::ESIA_UNLINKED).with("oid", oid.to_string()),
             ));
         }
-        _ => return Err(taken()),
+        _ => return Err(oid_taken()),
     };
-    let with_second_factor = door.web.esia.counts_as_second_factor;
-    let role = backend.query.world().directory.person(&id).map(|person| person.role);
-    if !with_second_factor && role.is_some_and(|role| door.web.second_factor_roles().contains(&role)) {
+    let with_second_factor = esia_state.web.esia.counts_as_second_factor;
+    let role = backend.query.world().directory.person(&id).map(|resolve_oid| resolve_oid.role);
+    if !with_second_factor && role.is_some_and(|role| esia_state.web.second_factor_roles().contains(&role)) {
         backend.record_denial(&context, ESIA_NOT_ENOUGH.code);
         return Err(Failure::Refused(refuse(ESIA_NOT_ENOUGH)));
     }
-    let (address, idle_ms) = (context.connection.remote.ip().to_string(), door.accounts.idle_ms);
+    let (address, idle_ms) = (context.connection.remote.ip().to_string(), esia_state.accounts.idle_ms);
     let sign_in = EsiaSignIn { oid, session, address, idle_ms, with_second_factor };
     let target = target(Holder::Operator, &id);
     super::expect_own_account(&backend, &context, &target)?;
@@ -224,23 +236,24 @@ async fn sign_in_by_esia(
 }
 
 async fn link_esia(
-    (backend, door): (Arc<NodeBackend>, Arc<Door>),
+    (backend, esia_state): (Arc<NodeBackend>, Arc<EsiaState>),
     context: CallContext,
     mut message: v1::LinkEsiaRequest,
 ) -> Result<v1::LinkEsiaResponse, Failure> {
     let (code, password) = (std::mem::take(&mut message.code), std::mem::take(&mut message.password));
     let meta = message.meta.take();
     let request = WriteRequest::of(&context, meta, &message)?;
-    let (holder, id) = own(&context)?;
+    let (holder, id) = own_account(&context)?;
     let target = target(holder, &id);
     // The password is checked first, so that a typo does not spend the single-use code.
-    let turn = door.accounts.turn().await?;
-    backend.read_point(&context, None).await?;
-    let held = door.accounts.held(&backend, holder, &id)?;
-    let (held, _) = door.accounts.prove(&backend, &context, &turn, held, &target, password).await?;
+    let turn = esia_state.accounts.permit().await?;
+    backend.read_barrier(&context, None).await?;
+    let held = esia_state.accounts.stored(&backend, holder, &id)?;
+    let (held, _) =
+        esia_state.accounts.verify_password(&backend, &context, &turn, held, &target, password).await?;
     drop(turn);
-    let oid = door.person(&backend, &context, &target.id, code).await?;
-    expect_free(&backend, &context, oid, &id).await?;
+    let oid = esia_state.resolve_oid(&backend, &context, &target.id, code).await?;
+    expect_oid_free(&backend, &context, oid, &id).await?;
     let command = Command::LinkEsia { record: held.number, oid };
     let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;
     Ok(v1::LinkEsiaResponse { meta })
@@ -253,11 +266,11 @@ async fn set_esia_link(
     message: v1::SetEsiaLinkRequest,
 ) -> Result<v1::SetEsiaLinkResponse, Failure> {
     expect_code("id", &message.id, 64).map_err(Failure::Refused)?;
-    let id = known(&backend, Holder::Operator, message.id);
+    let id = canonical_id(&backend, Holder::Operator, message.id);
     if message.oid != 0 {
         // Only administrators and auditors may learn which oids are linked.
-        backend.keeps_directory(&context)?;
-        expect_free(&backend, &context, message.oid, &id).await?;
+        backend.expect_admin_or_auditor(&context)?;
+        expect_oid_free(&backend, &context, message.oid, &id).await?;
     }
     let (target, command) = (target(Holder::Operator, &id), Command::SetEsiaLink { oid: message.oid });
     let (_, meta) = backend.command_to::<Account>(&context, request, target, command).await?;

@@ -14,21 +14,21 @@ use serde::Deserialize;
 use uuid::Uuid;
 
 /// The maximum size of a response from ESIA. Three tokens with all scopes take about 6 KB.
-const ANSWER_BYTES_MAX: usize = 64 * 1024;
+const RESPONSE_BYTES_MAX: usize = 64 * 1024;
 const FORM: &str = "application/x-www-form-urlencoded";
 
 /// The reason why a sign-in through ESIA failed. The messages are for the log and contain no codes or tokens.
 #[derive(Debug, Clone, thiserror::Error)]
-pub enum Fault {
+pub enum EsiaError {
     /// ESIA, the signer or a file named in the settings is unavailable.
     #[error("{0}")]
-    Away(String),
+    Unavailable(String),
     /// ESIA rejected the code or the request.
     #[error("{0}")]
     Refused(String),
     /// The response failed validation: it is not an authentic, current token from ESIA for this request.
     #[error("{0}")]
-    Untrue(String),
+    Invalid(String),
 }
 
 #[derive(Deserialize, Default)]
@@ -48,58 +48,58 @@ pub struct Esia<'a> {
 
 impl Esia<'_> {
     /// Returns the signed URL of ESIA's sign-in page, to which the browser is redirected.
-    pub async fn page(&self, state: Uuid) -> Result<String, Fault> {
+    pub async fn sign_in_url(&self, state: Uuid) -> Result<String, EsiaError> {
         let more = [("response_type", "code"), ("access_type", "online")];
-        let query = self.signed(state, "", &more).await?;
+        let query = self.signed_form(state, "", &more).await?;
         Ok(format!("{}?{query}", self.address("/aas/oauth2/ac", "/aas/oauth2/v2/ac")))
     }
 
     /// Exchanges an authorization code for the oid of the person it was issued to. This spends the code.
-    pub async fn person(&self, code: &str) -> Result<u64, Fault> {
-        let own = self.settings.clone();
+    pub async fn exchange_code(&self, code: &str) -> Result<u64, EsiaError> {
+        let settings = self.settings.clone();
         let url = self.address("/aas/oauth2/te", "/aas/oauth2/v3/te");
-        let files = move || Ok::<_, String>((certificates(&own)?, exchange(&own, &url)?));
+        let files = move || Ok::<_, String>((certificates(&settings)?, exchange(&settings, &url)?));
         let (certificates, (exchange, url)) =
-            tokio::task::spawn_blocking(files).await.map_err(away)?.map_err(Fault::Away)?;
+            tokio::task::spawn_blocking(files).await.map_err(unavailable)?.map_err(EsiaError::Unavailable)?;
         let state = Uuid::new_v4();
         let more = [("code", code), ("grant_type", "authorization_code"), ("token_type", "Bearer")];
         let request = Request::post(url.path())
             .header(header::HOST, url.authority().map_or("", |authority| authority.as_str()))
             .header(header::CONTENT_TYPE, FORM)
-            .body(self.signed(state, code, &more).await?.into())
-            .map_err(away)?;
-        let answer = exchange.send(request, "").await.map_err(away)?;
-        let tokens: Tokens = serde_json::from_slice(&answer.body).unwrap_or_default();
-        if !answer.status.is_success() {
-            let said: String =
+            .body(self.signed_form(state, code, &more).await?.into())
+            .map_err(unavailable)?;
+        let response = exchange.send(request, "").await.map_err(unavailable)?;
+        let tokens: Tokens = serde_json::from_slice(&response.body).unwrap_or_default();
+        if !response.status.is_success() {
+            let message: String =
                 tokens.error.chars().chain([' ']).chain(tokens.error_description.chars()).take(300).collect();
-            let said = format!("ESIA answers {} {said:?}", answer.status);
-            return Err(if answer.status.is_client_error() {
-                Fault::Refused(said)
+            let message = format!("ESIA answers {} {message:?}", response.status);
+            return Err(if response.status.is_client_error() {
+                EsiaError::Refused(message)
             } else {
-                Fault::Away(said)
+                EsiaError::Unavailable(message)
             });
         }
-        let untrue = |why: &str| Fault::Untrue(why.to_owned());
+        let invalid = |why: &str| EsiaError::Invalid(why.to_owned());
         if tokens.state != state.to_string() {
-            return Err(untrue("the answer is to another request"));
+            return Err(invalid("the answer is to another request"));
         }
-        let token = Token::read(&tokens.id_token).map_err(untrue)?;
+        let token = Token::read(&tokens.id_token).map_err(invalid)?;
         self.check(&token, &certificates).await?;
-        token.person(&self.settings.issuer, &self.settings.client_id, now_ms() / 1_000).map_err(untrue)
+        token.oid(&self.settings.issuer, &self.settings.client_id, now_ms() / 1_000).map_err(invalid)
     }
 
     /// Verifies that the token is signed with one of ESIA's certificates and that this certificate is valid.
-    async fn check(&self, token: &Token<'_>, certificates: &[Vec<u8>]) -> Result<(), Fault> {
+    async fn check(&self, token: &Token<'_>, certificates: &[Vec<u8>]) -> Result<(), EsiaError> {
         let mut reasons = Vec::new();
         for certificate in certificates {
             match self.signer.verify_raw(certificate, token.signed.as_bytes(), &token.signature).await {
                 Ok(_) => return Ok(()),
-                Err(error) if error.is_away() => return Err(away(error)),
+                Err(error) if error.is_away() => return Err(unavailable(error)),
                 Err(error) => reasons.push(error.to_string()),
             }
         }
-        Err(Fault::Untrue(format!("the token's signature: {}", reasons.join("; "))))
+        Err(EsiaError::Invalid(format!("the token's signature: {}", reasons.join("; "))))
     }
 
     fn address(&self, older: &str, current: &str) -> String {
@@ -109,16 +109,16 @@ impl Esia<'_> {
 
     /// Returns a request's parameters and their signature, form-encoded. `code` is empty for the sign-in
     /// page.
-    async fn signed(&self, state: Uuid, code: &str, more: &[(&str, &str)]) -> Result<String, Fault> {
+    async fn signed_form(&self, state: Uuid, code: &str, more: &[(&str, &str)]) -> Result<String, EsiaError> {
         let EsiaSection { client_id, scope, redirect_uri, key, .. } = self.settings;
         let timestamp = jiff::Timestamp::now().strftime("%Y.%m.%d %H:%M:%S +0000").to_string();
         let state = state.to_string();
         let secret = if self.settings.generation == 1 {
             let text = format!("{scope}{timestamp}{client_id}{state}");
-            URL_SAFE_NO_PAD.encode(self.signer.sign_cms(key, text.as_bytes()).await.map_err(away)?)
+            URL_SAFE_NO_PAD.encode(self.signer.sign_cms(key, text.as_bytes()).await.map_err(unavailable)?)
         } else {
             let text = format!("{client_id}{scope}{timestamp}{state}{redirect_uri}{code}");
-            URL_SAFE.encode(self.signer.sign_raw(key, text.as_bytes()).await.map_err(away)?)
+            URL_SAFE.encode(self.signer.sign_raw(key, text.as_bytes()).await.map_err(unavailable)?)
         };
         let mut form = url::form_urlencoded::Serializer::new(String::new());
         form.extend_pairs([
@@ -136,8 +136,8 @@ impl Esia<'_> {
     }
 }
 
-fn away(error: impl ToString) -> Fault {
-    Fault::Away(error.to_string())
+fn unavailable(error: impl ToString) -> EsiaError {
+    EsiaError::Unavailable(error.to_string())
 }
 
 /// Reads ESIA's certificates and returns them as DER. An error names the setting and the file.
@@ -167,7 +167,7 @@ fn exchange(settings: &EsiaSection, url: &str) -> Result<(Exchange, http::Uri), 
         own: None,
         connect: settings.timeout,
         answer: settings.timeout,
-        answer_bytes_max: ANSWER_BYTES_MAX,
+        answer_bytes_max: RESPONSE_BYTES_MAX,
         content_type: HeaderValue::from_static(FORM),
     };
     Ok((

@@ -1,10 +1,10 @@
 //! The section `[web.esia]`: signing in through ESIA.
 
-use okno_settings::{Wrong, between, section};
+use okno_settings::{InvalidSetting, between, section};
 use std::{path::PathBuf, time::Duration};
 
 /// The path to which ESIA redirects the browser after sign-in. Any node can serve it.
-pub const BACK: &str = "/esia/back";
+pub const REDIRECT_PATH: &str = "/esia/back";
 
 section! {
     /// Lets officers sign in through ESIA as an alternative to their password (docs/operator/esia.md). This
@@ -45,44 +45,47 @@ section! {
         /// second factor must sign in with their password.
         counts_as_second_factor: bool = false;
     }
-    check = sound;
+    check = validate;
 }
 
 impl EsiaSection {
-    pub fn is_on(&self) -> bool {
+    pub fn is_enabled(&self) -> bool {
         !self.url.is_empty()
     }
 }
 
-fn sound(esia: &EsiaSection) -> Result<(), Wrong> {
-    if !esia.is_on() {
+fn validate(esia: &EsiaSection) -> Result<(), InvalidSetting> {
+    if !esia.is_enabled() {
         return Ok(());
     }
-    let guarded = |text: &str| {
+    let secure_url = |text: &str| {
         let url: http::Uri = text.parse().ok()?;
         let host = url.host()?.trim_matches(['[', ']']);
-        let near = host.rsplit('.').next() == Some("localhost")
+        let is_loopback = host.rsplit('.').next() == Some("localhost")
             || host.parse::<std::net::IpAddr>().is_ok_and(|ip| ip.is_loopback());
         let scheme = url.scheme_str()?;
-        (url.query().is_none() && (scheme == "https" || (scheme == "http" && near))).then_some(url)
+        (url.query().is_none() && (scheme == "https" || (scheme == "http" && is_loopback))).then_some(url)
     };
-    if guarded(&esia.url).is_none() {
-        return Err(Wrong::new("url", "expected https://host, or http:// on loopback"));
+    if secure_url(&esia.url).is_none() {
+        return Err(InvalidSetting::new("url", "expected https://host, or http:// on loopback"));
     }
     if esia.client_id.is_empty() {
-        return Err(Wrong::new("client_id", "required: the system's mnemonic in ESIA"));
+        return Err(InvalidSetting::new("client_id", "required: the system's mnemonic in ESIA"));
     }
-    if guarded(&esia.redirect_uri).is_none_or(|url| url.path() != BACK) {
-        return Err(Wrong::new("redirect_uri", format!("expected https://<the pages' host>{BACK}")));
+    if secure_url(&esia.redirect_uri).is_none_or(|url| url.path() != REDIRECT_PATH) {
+        return Err(InvalidSetting::new(
+            "redirect_uri",
+            format!("expected https://<the pages' host>{REDIRECT_PATH}"),
+        ));
     }
     if esia.generation == 2 && esia.client_certificate_hash.is_empty() {
-        return Err(Wrong::new("client_certificate_hash", "required for generation 2"));
+        return Err(InvalidSetting::new("client_certificate_hash", "required for generation 2"));
     }
     if !esia.scope.split(' ').any(|scope| scope == "openid") {
-        return Err(Wrong::new("scope", "expected openid among its words"));
+        return Err(InvalidSetting::new("scope", "expected openid among its words"));
     }
     if esia.certificates.is_empty() {
-        return Err(Wrong::new("certificates", "required: no token is taken unchecked"));
+        return Err(InvalidSetting::new("certificates", "required: no token is taken unchecked"));
     }
     Ok(())
 }

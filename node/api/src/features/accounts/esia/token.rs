@@ -9,7 +9,7 @@ use serde_json::Value;
 
 const ALGORITHM: &str = "GOST3410_2012_256";
 /// The tolerated difference between ESIA's clock and the local one, in seconds.
-const SKEW: i64 = 120;
+const SKEW_SECONDS: i64 = 120;
 const BASE64: GeneralPurpose = GeneralPurpose::new(
     &alphabet::URL_SAFE,
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
@@ -42,7 +42,7 @@ impl<'a> Token<'a> {
 
     /// Returns the person's oid if the token is from `issuer`, is addressed to `client` only, and is valid at
     /// `now` (seconds since the Unix epoch).
-    pub fn person(&self, issuer: &str, client: &str, now: i64) -> Result<u64, &'static str> {
+    pub fn oid(&self, issuer: &str, client: &str, now: i64) -> Result<u64, &'static str> {
         let claims = &self.claims;
         if claims["iss"] != issuer {
             return Err("the token is of another issuer");
@@ -51,16 +51,16 @@ impl<'a> Token<'a> {
         if audience != [client] {
             return Err("the token is for another system");
         }
-        if claims["exp"].as_i64().is_none_or(|until| until < now - SKEW) {
+        if claims["exp"].as_i64().is_none_or(|until| until < now - SKEW_SECONDS) {
             return Err("the token has expired");
         }
-        if claims["nbf"].as_i64().is_some_and(|from| from > now + SKEW) {
+        if claims["nbf"].as_i64().is_some_and(|from| from > now + SKEW_SECONDS) {
             return Err("the token is not good yet: look at the clock");
         }
         let number = |value: &Value| value.as_u64().or_else(|| value.as_str()?.parse().ok());
-        let places =
+        let candidates =
             [&claims["urn:esia:sbj"]["urn:esia:sbj:oid"], &claims["urn:esia:sbj_id"], &claims["sub"]];
-        places.into_iter().find_map(number).filter(|oid| *oid != 0).ok_or("the token names nobody")
+        candidates.into_iter().find_map(number).filter(|oid| *oid != 0).ok_or("the token names nobody")
     }
 }
 
@@ -69,18 +69,18 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    fn judged(algorithm: &str, claim: &str, value: Value) -> Result<u64, &'static str> {
+    fn validate(algorithm: &str, claim: &str, value: Value) -> Result<u64, &'static str> {
         let mut claims = json!({"iss": "esia", "aud": "MFC", "nbf": 900, "exp": 2_000, "urn:esia:sbj": {"urn:esia:sbj:oid": 7}});
         claims[claim] = value;
         let [header, claims] =
             [json!({"alg": algorithm}), claims].map(|part| BASE64.encode(part.to_string()));
-        Token::read(&format!("{header}.{claims}.AAA"))?.person("esia", "MFC", 1_000)
+        Token::read(&format!("{header}.{claims}.AAA"))?.oid("esia", "MFC", 1_000)
     }
 
     #[test]
     fn a_token_counts_for_its_system_and_its_time() {
-        assert_eq!(judged(ALGORITHM, "aud", json!(["MFC"])), Ok(7));
-        assert_eq!(judged(ALGORITHM, "urn:esia:sbj", json!({"urn:esia:sbj:oid": "8"})), Ok(8));
+        assert_eq!(validate(ALGORITHM, "aud", json!(["MFC"])), Ok(7));
+        assert_eq!(validate(ALGORITHM, "urn:esia:sbj", json!({"urn:esia:sbj:oid": "8"})), Ok(8));
         for (algorithm, claim, value, word) in [
             ("none", "aud", json!("MFC"), "algorithm"),
             (ALGORITHM, "iss", json!("other"), "issuer"),
@@ -91,7 +91,7 @@ mod tests {
             (ALGORITHM, "nbf", json!(1_121), "not good yet"),
             (ALGORITHM, "urn:esia:sbj", json!({"urn:esia:sbj:nam": "Примерова"}), "nobody"),
         ] {
-            let why = judged(algorithm, claim, value).expect_err(claim);
+            let why = validate(algorithm, claim, value).expect_err(claim);
             assert!(why.contains(word), "{claim}: {why}");
         }
         assert!(Token::read("a.b").is_err());

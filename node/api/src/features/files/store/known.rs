@@ -3,7 +3,7 @@
 
 use crate::{
     backend::Backend, failure::Failure, features::channels, middleware::CallContext,
-    node_backend::NodeBackend, platform::line_needed_for,
+    node_backend::NodeBackend, platform::link_needed_for,
 };
 use okno_domain::{
     case::Case,
@@ -14,14 +14,14 @@ use okno_domain::{
 use okno_infra::identity::Kind;
 use okno_proto::v1;
 use okno_runtime::{
-    channels::{Ask, LeaderAnswer},
-    files::Standing,
+    channels::{LeaderRequest, LeaderResponse},
+    files::FileStatus,
 };
 use okno_storage::{error::StorageError, files::Id};
 use std::sync::Arc;
 
 /// The metadata of a file that the cluster stores.
-pub struct Known {
+pub struct FileInfo {
     /// The file's reference, with an empty name.
     pub file: FileRef,
     pub holders: Vec<u64>,
@@ -48,12 +48,12 @@ fn unknown() -> Failure {
 }
 
 /// The reason code for a file that an office stored offline and has not uploaded to the cluster yet.
-pub const ON_ITS_WAY: &str = "FILE_ON_ITS_WAY";
+pub const IN_TRANSIT: &str = "FILE_ON_ITS_WAY";
 
-pub fn on_its_way() -> Failure {
+pub fn in_transit() -> Failure {
     Failure::refused(
         RefusalClass::FailedPrecondition,
-        ON_ITS_WAY,
+        IN_TRANSIT,
         "Файл ещё в пути из офиса: он был загружен без связи с центром. Повторите позже",
         "the file is still on its way from the office, which stored it while it worked alone: repeat this later",
     )
@@ -61,28 +61,28 @@ pub fn on_its_way() -> Failure {
 
 /// Returns the error that an office server gives for a file whose content it does not have.
 pub(super) fn not_here() -> Failure {
-    line_needed_for(
+    link_needed_for(
         "Этого файла нет на сервере офиса. Загрузите его заново или повторите, когда восстановится связь",
         "the office's machine does not have this file: upload it again, or repeat this when the line is back",
     )
 }
 
 impl Backend {
-    /// Returns whether the file is referenced for a reader that matches `fits`, but has never been stored.
+    /// Returns whether the file is referenced for a reader that matches `matches`, but has never been stored.
     /// This happens only to files that an office accepted offline.
-    fn file_awaited(&self, id: FileId, fits: impl Fn(&Reader) -> bool) -> Result<bool, Failure> {
+    fn file_awaited(&self, id: FileId, matches: impl Fn(&Reader) -> bool) -> Result<bool, Failure> {
         let found = self.query.snapshot().and_then(|view| view.entity::<File>(&id.to_string()));
-        Ok(found.map_err(|error| self.unreadable(error))?.is_some_and(|file| {
+        Ok(found.map_err(|error| self.storage_failure(error))?.is_some_and(|file| {
             let head = file.value.head();
-            head.kept.is_none() && head.references > 0 && file.value.readers().any(fits)
+            head.kept.is_none() && head.references > 0 && file.value.readers().any(matches)
         }))
     }
 
-    pub(super) fn file_known(&self, id: &Id) -> Result<Option<Known>, StorageError> {
+    pub(super) fn file_info(&self, id: &Id) -> Result<Option<FileInfo>, StorageError> {
         let found = self.query.snapshot()?.entity::<File>(&FileId(*id).to_string())?;
         Ok(found.and_then(|found| {
             let (file, head) = (&found.value, found.value.head());
-            Some(Known {
+            Some(FileInfo {
                 file: file.named(FileId(*id), "")?,
                 holders: head.kept.as_ref()?.holders.clone(),
                 until_ms: head.until_ms,
@@ -91,8 +91,8 @@ impl Backend {
         }))
     }
 
-    pub(super) fn file_standing(&self, id: &Id) -> Result<Standing, StorageError> {
-        self.query.snapshot()?.file_standing(FileId(*id))
+    pub(super) fn file_status(&self, id: &Id) -> Result<FileStatus, StorageError> {
+        self.query.snapshot()?.file_status(FileId(*id))
     }
 
     /// Returns the owner of the caller's uploads: the office for its server or one of its officers, or the
@@ -105,7 +105,7 @@ impl Backend {
         if caller.kind != Kind::Operator {
             return Ok(Reader::System(caller.kind.name().to_owned(), caller.id.to_string()));
         }
-        let office = self.office_typed(office);
+        let office = self.resolve_office(office);
         crate::wire::required("upload.office", &office)?;
         let scope = self.scope(context)?;
         // Auditors may read everything, but may not upload.
@@ -118,13 +118,13 @@ impl Backend {
                 "files are uploaded by an office's officers, for that office",
             ));
         }
-        self.platform.holds(&office)?;
+        self.platform.expect_replicated(&office)?;
         Ok(Reader::Office(office))
     }
 
     /// Returns the number of bytes that `reader` has uploaded since its local midnight (UTC for portals and
     /// connectors). Blocks.
-    pub(super) fn brought_today(&self, reader: &Reader) -> Result<u64, StorageError> {
+    pub(super) fn uploaded_today(&self, reader: &Reader) -> Result<u64, StorageError> {
         let (world, snapshot) = (self.query.world(), self.query.snapshot()?);
         let offset = match reader {
             Reader::Office(code) => {
@@ -132,10 +132,10 @@ impl Backend {
             }
             Reader::System(..) => 0,
         };
-        snapshot.files_brought(reader, local_hour_ms(local_date(snapshot.time_ms, offset), 0, offset))
+        snapshot.bytes_uploaded(reader, local_hour_ms(local_date(snapshot.time_ms, offset), 0, offset))
     }
 
-    fn may_read(&self, context: &CallContext, known: &Known) -> Result<bool, Failure> {
+    fn may_read(&self, context: &CallContext, known: &FileInfo) -> Result<bool, Failure> {
         let caller = context.caller();
         if matches!(caller.kind, Kind::Portal | Kind::Connector) {
             return Ok(known.readers.contains(&self.uploader(context, "")?));
@@ -147,19 +147,19 @@ impl Backend {
 
     /// Returns the file's metadata if the caller may read the file. Access can be granted from this node's
     /// applied state, but is denied only after a ReadIndex.
-    pub async fn file_readable(&self, context: &CallContext, id: FileId) -> Result<Known, Failure> {
+    pub async fn file_readable(&self, context: &CallContext, id: FileId) -> Result<FileInfo, Failure> {
         // A caller who may not read any file is denied whether or not the file exists.
         let scope = self.scope(context)?;
-        let look = || match self.file_known(&id.0).map_err(|error| self.unreadable(error))? {
+        let lookup = || match self.file_info(&id.0).map_err(|error| self.storage_failure(error))? {
             Some(known) => Ok::<_, Failure>(self.may_read(context, &known)?.then_some(known)),
             None => Ok(None),
         };
-        if let Some(known) = look()? {
+        if let Some(known) = lookup()? {
             context.audit.access_granted();
             return Ok(known);
         }
-        self.read_point(context, None).await?;
-        if let Some(known) = look()? {
+        self.read_barrier(context, None).await?;
+        if let Some(known) = lookup()? {
             context.audit.access_granted();
             return Ok(known);
         }
@@ -169,7 +169,7 @@ impl Backend {
         let outside = matches!(context.caller().kind, Kind::Portal | Kind::Connector);
         let covered = |reader: &Reader| matches!(reader, Reader::Office(office) if scope.covers(office));
         if !outside && self.file_awaited(id, covered)? {
-            return Err(on_its_way());
+            return Err(in_transit());
         }
         self.record_denial(context, "FILE_UNKNOWN");
         Err(unknown())
@@ -178,12 +178,12 @@ impl Backend {
     /// Returns the metadata of an attachment of a message that the calling connector has leased (R-I1). The
     /// message body must contain the file's id, and the office of the message's case must be a reader of the
     /// file.
-    pub async fn file_carried(
+    pub async fn leased_attachment(
         self: &Arc<Self>,
         context: &CallContext,
         id: FileId,
         carried: v1::CarriedMessage,
-    ) -> Result<Known, Failure> {
+    ) -> Result<FileInfo, Failure> {
         let denied = || {
             self.record_denial(context, "FILE_UNKNOWN");
             unknown()
@@ -195,20 +195,25 @@ impl Backend {
         channels::convert::channel_ref(&channel)?;
         let delivery =
             channels::convert::delivered_from(vec![v1::DeliveryName { message_id, token }])?.swap_remove(0);
-        let ask =
-            Ask::Holds { channel: channel.clone(), connector: context.caller().id.to_string(), delivery };
+        let request = LeaderRequest::Holds {
+            channel: channel.clone(),
+            connector: context.caller().id.to_string(),
+            delivery,
+        };
         let node = NodeBackend::of(self).ok_or_else(not_here)?;
-        let LeaderAnswer::Holds(Ok(sequence)) = node.ask_leader(ask).await? else { return Err(denied()) };
-        self.read_point(context, None).await?;
+        let LeaderResponse::Holds(Ok(sequence)) = node.query_leader(request).await? else {
+            return Err(denied());
+        };
+        self.read_barrier(context, None).await?;
         let found = || {
             let view = self.query.snapshot()?;
             let Some(message) = view.channel_message(&channel, sequence)? else { return Ok(None) };
             let (body, name) = (view.body(&message.body)?.unwrap_or_default(), id.to_string());
             let named = body.windows(name.len()).any(|seen| seen.eq_ignore_ascii_case(name.as_bytes()));
             let Some(case) = view.entity::<Case>(&message.case)?.filter(|_| named) else { return Ok(None) };
-            Ok(Some((Reader::Office(case.value.head().office.clone()), self.file_known(&id.0)?)))
+            Ok(Some((Reader::Office(case.value.head().office.clone()), self.file_info(&id.0)?)))
         };
-        match found().map_err(|error| self.unreadable(error))? {
+        match found().map_err(|error| self.storage_failure(error))? {
             Some((office, Some(known))) if known.readers.contains(&office) => {
                 context.audit.access_granted();
                 Ok(known)
@@ -226,23 +231,28 @@ impl Backend {
     }
 
     /// Checks a file that the caller refers to in a command, and returns its reference with the given name.
-    pub async fn file_named(&self, context: &CallContext, id: &str, name: &str) -> Result<FileRef, Failure> {
+    pub async fn resolve_file(
+        &self,
+        context: &CallContext,
+        id: &str,
+        name: &str,
+    ) -> Result<FileRef, Failure> {
         let id = FileId(id_of(id)?);
         // A lagging node must not accept a reference to a file that a commit has removed.
-        self.read_point(context, None).await?;
+        self.read_barrier(context, None).await?;
         let name = okno_domain::file::plain_name(name);
         // The file was uploaded to the cluster through this office server before the link went down.
-        if let Some((papers, office)) = self.files.papers.as_ref().zip(self.platform.office())
+        if let Some((notes, office)) = self.files.notes.as_ref().zip(self.platform.office())
             && self.scope(context)?.covers(office.code())
-            && let Some(file) = papers.known(id, office.time_ms())
+            && let Some(file) = notes.known(id, office.time_ms())
         {
             return Ok(FileRef { name, ..file });
         }
         let known = self.file_readable(context, id).await?;
         // Also reject a file that is about to expire, because it could be removed before the message from the
         // referring entity arrives. An office server neither expires files nor tracks references to them.
-        let goes = known.until_ms.filter(|_| self.platform.office().is_none());
-        if goes.is_some_and(|until_ms| until_ms < self.query.applied().1 + NAMED_BEFORE_MS) {
+        let expires = known.until_ms.filter(|_| self.platform.office().is_none());
+        if expires.is_some_and(|until_ms| until_ms < self.query.applied().1 + EXPIRY_MARGIN_MS) {
             return Err(unknown());
         }
         Ok(FileRef { name, ..known.file })
@@ -251,4 +261,4 @@ impl Backend {
 
 /// A file that expires within this time cannot get new references. Uploading it again restarts its retention
 /// period.
-const NAMED_BEFORE_MS: i64 = 3_600_000;
+const EXPIRY_MARGIN_MS: i64 = 3_600_000;

@@ -15,19 +15,19 @@ use std::{
 
 /// The time that members get to fetch files committed just before a membership change.
 const CATCH_UP: Duration = Duration::from_secs(1);
-const ASK_EVERY: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The interval between polls of the learners.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 fn any_files(backend: &NodeBackend) -> Result<bool, Failure> {
     let first = backend.query.snapshot().and_then(|view| view.files_by_id(None, 1));
-    Ok(first.map_err(|error| backend.unreadable(error))?.1.is_some())
+    Ok(first.map_err(|error| backend.storage_failure(error))?.1.is_some())
 }
 
 /// Periodically reports to the cluster which learners it may promote automatically: those that have all files
 /// committed before the previous poll. Every node runs this task, because any node may become the leader.
-pub async fn look_at_learners(backend: &Arc<NodeBackend>) {
+pub async fn poll_learners(backend: &Arc<NodeBackend>) {
     let mut any = false;
     loop {
         let index = backend.query.applied().0;
@@ -35,7 +35,7 @@ pub async fn look_at_learners(backend: &Arc<NodeBackend>) {
             any = true;
             backend.cluster.set_complete(Some(BTreeSet::new()));
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
         if any {
             let learners: Vec<u64> = backend.cluster.members().learners().collect();
             let mut complete = BTreeSet::new();
@@ -57,14 +57,14 @@ pub async fn check(
     change: &MemberChange,
 ) -> Result<(), Failure> {
     let table = backend.cluster.members();
-    let (asked, needed, reason, russian): (Vec<u64>, usize, _, _) = match change {
+    let (nodes, needed, reason, russian): (Vec<u64>, usize, _, _) = match change {
         MemberChange::Promote { node_id } if table.learners().any(|id| id == *node_id) => {
             (vec![*node_id], 1, "LEARNER_BEHIND", "Узел ещё не получил все файлы")
         }
         MemberChange::Remove { node_id } if table.voters().any(|id| id == *node_id) => {
-            let stay: Vec<u64> = table.voters().filter(|id| id != node_id).collect();
-            let quorum = (stay.len() / 2 + 1).min(stay.len());
-            (stay, quorum, "FILES_BEHIND", "Остающиеся узлы ещё не получили все файлы")
+            let remaining: Vec<u64> = table.voters().filter(|id| id != node_id).collect();
+            let quorum = (remaining.len() / 2 + 1).min(remaining.len());
+            (remaining, quorum, "FILES_BEHIND", "Остающиеся узлы ещё не получили все файлы")
         }
         _ => return Ok(()),
     };
@@ -75,11 +75,11 @@ pub async fn check(
     let until = context.deadline.min(Instant::now() + CATCH_UP);
     loop {
         let mut counts = Vec::new();
-        for node in &asked {
+        for node in &nodes {
             counts.push(peers::count(backend, *node));
         }
         let counts = futures::future::join_all(counts).await;
-        let behind: Vec<String> = (asked.iter().zip(counts))
+        let behind: Vec<String> = (nodes.iter().zip(counts))
             .filter_map(|(node, count)| match count {
                 Ok(count) if count.compared_index >= index => None,
                 Ok(count) if count.lacking > 0 => Some(format!("node {node} lacks {} files", count.lacking)),
@@ -87,10 +87,10 @@ pub async fn check(
                 Err(_) => Some(format!("node {node} does not say which files it has")),
             })
             .collect();
-        if asked.len() - behind.len() >= needed {
+        if nodes.len() - behind.len() >= needed {
             return Ok(());
         }
-        if Instant::now() + ASK_EVERY >= until {
+        if Instant::now() + RETRY_INTERVAL >= until {
             let text = format!("{}; see `oknoctl file status`", behind.join("; "));
             return Err(Failure::refused(
                 RefusalClass::FailedPrecondition,
@@ -99,6 +99,6 @@ pub async fn check(
                 &text,
             ));
         }
-        tokio::time::sleep(ASK_EVERY).await;
+        tokio::time::sleep(RETRY_INTERVAL).await;
     }
 }

@@ -21,14 +21,14 @@ mod sweep;
 mod upload;
 
 use crate::{failure::Failure, node_backend::NodeBackend};
-pub use known::{Known, ON_ITS_WAY, id_of, on_its_way};
-pub use office::keep_in_office;
+pub use known::{FileInfo, IN_TRANSIT, id_of, in_transit};
+pub use office::run_in_office;
 use okno_infra::{
     alarms::{Alarms, kinds},
     tls::PeerDialer,
 };
 pub use peers::service as peer_service;
-pub use read::{Content, Plain};
+pub use read::{PlainReader, RangeReader};
 pub use upload::scan_failure;
 
 use okno_runtime::{call::Cause, intake::Intake};
@@ -52,7 +52,7 @@ use tokio::{
 const DAY: Duration = Duration::from_secs(24 * 3_600);
 /// An upload pins a replica against removal for this long. Its commit happens within half of this time, or
 /// not at all.
-const PROMISED_FOR: Duration = Duration::from_secs(3_600);
+const PIN_DURATION: Duration = Duration::from_secs(3_600);
 /// The maximum number of threads that do file I/O or wait for a scan worker. It exceeds the number that can
 /// be waiting for scan workers.
 const THREADS_MAX: usize = 96;
@@ -99,7 +99,7 @@ section! {
 }
 
 #[derive(Debug, Default)]
-struct Figures {
+struct FileMetrics {
     uploaded: AtomicU64,
     uploaded_bytes: AtomicU64,
     fetched: AtomicU64,
@@ -112,7 +112,7 @@ struct Figures {
 
 /// This node's blob store: its encrypted file replicas, with the uploads, repairs and limits that concern
 /// them.
-pub struct Shelf {
+pub struct BlobStore {
     pub settings: FilesSection,
     /// Parses files in separate processes.
     pub worker: okno_scans::Worker,
@@ -121,37 +121,37 @@ pub struct Shelf {
     /// The encrypted files on disk. It is set once the key has been read.
     store: OnceLock<Files>,
     /// The reason why `store` is not open.
-    closed: Mutex<String>,
+    closed_reason: Mutex<String>,
     alarms: Arc<Alarms>,
     intake: Arc<Intake>,
-    threads: Threads,
-    links: peers::Links,
+    threads: FileRuntime,
+    links: peers::PeerConnections,
     /// The office server's notes about its files. `None` on a node.
-    papers: Option<Arc<crate::offline::file_notes::Papers>>,
+    notes: Option<Arc<crate::offline::file_notes::FileNotes>>,
     /// Locks keyed by a file id, an upload key, or the digest of a caller's principal.
-    turns: locks::Turns,
+    locks: locks::KeyedLocks,
     uploads: Mutex<upload::Uploads>,
-    lacking: repair::Lacking,
+    missing: repair::MissingFiles,
     /// The time when an upload last pinned each replica. Pins from before the node started are unknown, so
-    /// every replica counts as pinned at `began`.
-    promised: Mutex<HashMap<Id, Instant>>,
-    began: Instant,
+    /// every replica counts as pinned at `started`.
+    pins: Mutex<HashMap<Id, Instant>>,
+    started: Instant,
     writes: Arc<Semaphore>,
-    /// Separate from `writes` and `making`, so that slow files delay neither upload pieces nor printed forms.
+    /// Separate from `writes` and `generating`, so that slow files delay neither upload pieces nor printed forms.
     finishes: Arc<Semaphore>,
-    making: Arc<Semaphore>,
+    generating: Arc<Semaphore>,
     reads: Arc<Semaphore>,
     recognising: Semaphore,
-    figures: Figures,
+    metrics: FileMetrics,
 }
 
 /// A Tokio runtime for file work that can be dropped on any thread.
-struct Threads {
+struct FileRuntime {
     handle: Handle,
     runtime: Option<Runtime>,
 }
 
-impl Drop for Threads {
+impl Drop for FileRuntime {
     fn drop(&mut self) {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
@@ -159,8 +159,8 @@ impl Drop for Threads {
     }
 }
 
-impl Shelf {
-    /// Creates the store without touching the disk. Call [`Shelf::open`] before use.
+impl BlobStore {
+    /// Creates the store without touching the disk. Call [`BlobStore::open`] before use.
     pub fn new(
         settings: FilesSection,
         data_dir: PathBuf,
@@ -169,8 +169,8 @@ impl Shelf {
         alarms: Arc<Alarms>,
         intake: Arc<Intake>,
     ) -> std::io::Result<Self> {
-        let shelf = Self::at(settings, data_dir, key, Some(dialer))?;
-        Ok(Self { alarms, intake, ..shelf })
+        let blobs = Self::at(settings, data_dir, key, Some(dialer))?;
+        Ok(Self { alarms, intake, ..blobs })
     }
 
     fn at(
@@ -196,24 +196,24 @@ impl Shelf {
             settings,
             data_dir,
             key,
-            papers: None,
+            notes: None,
             store: OnceLock::new(),
-            closed: Mutex::new("the node leaves its data alone".to_owned()),
+            closed_reason: Mutex::new("the node leaves its data alone".to_owned()),
             alarms: Arc::default(),
             intake: Arc::default(),
-            threads: Threads { handle: runtime.handle().clone(), runtime: Some(runtime) },
-            links: peers::Links::new(dialer),
-            turns: locks::Turns::default(),
+            threads: FileRuntime { handle: runtime.handle().clone(), runtime: Some(runtime) },
+            links: peers::PeerConnections::new(dialer),
+            locks: locks::KeyedLocks::default(),
             uploads: Mutex::default(),
-            lacking: repair::Lacking::default(),
-            promised: Mutex::default(),
-            began: Instant::now(),
+            missing: repair::MissingFiles::default(),
+            pins: Mutex::default(),
+            started: Instant::now(),
             writes: Arc::new(Semaphore::new(WRITES_MAX)),
             finishes: Arc::new(Semaphore::new(FINISHES_MAX)),
-            making: Arc::new(Semaphore::new(WRITES_MAX)),
+            generating: Arc::new(Semaphore::new(WRITES_MAX)),
             reads: Arc::new(Semaphore::new(READS_MAX)),
             recognising: Semaphore::new(RECOGNISING_MAX),
-            figures: Figures::default(),
+            metrics: FileMetrics::default(),
         })
     }
 
@@ -223,7 +223,7 @@ impl Shelf {
         if self.store.get().is_none() {
             match Files::open_with_key_at(&self.data_dir, &self.key) {
                 Ok(files) => drop(self.store.set(files)),
-                Err(error) => *self.closed.lock() = error.to_string(),
+                Err(error) => *self.closed_reason.lock() = error.to_string(),
             }
         }
         self.store.get().is_some()
@@ -231,7 +231,7 @@ impl Shelf {
 
     /// Returns the encrypted files on disk, or fails if the store is closed. Their methods block.
     pub fn store(&self) -> Result<&Files, Failure> {
-        self.store.get().ok_or_else(|| unavailable(self.closed.lock().clone()))
+        self.store.get().ok_or_else(|| unavailable(self.closed_reason.lock().clone()))
     }
 
     /// Runs blocking work on the file threads.
@@ -239,7 +239,7 @@ impl Shelf {
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Failure> {
-        self.threads.handle.spawn_blocking(work).await.map_err(|_| ended())
+        self.threads.handle.spawn_blocking(work).await.map_err(|_| task_aborted())
     }
 
     /// Runs blocking work on the file threads, with access to the files on disk.
@@ -256,42 +256,42 @@ impl Shelf {
         &self,
         work: impl Future<Output = Result<T, Failure>> + Send + 'static,
     ) -> Result<T, Failure> {
-        self.threads.handle.spawn(work).await.map_err(|_| ended())?
+        self.threads.handle.spawn(work).await.map_err(|_| task_aborted())?
     }
 
     /// Fails if the disk is too full. `new` work is rejected at `DISK_FULL`, and work already begun only at
     /// `DISK_STOPPED`.
-    pub fn room(&self, new: bool) -> Result<(), Failure> {
-        if self.alarms.stands(kinds::DISK_STOPPED) || (new && self.alarms.stands(kinds::DISK_FULL)) {
-            return Err(shut(Cause::DiskFull));
+    pub fn check_space(&self, new: bool) -> Result<(), Failure> {
+        if self.alarms.is_active(kinds::DISK_STOPPED) || (new && self.alarms.is_active(kinds::DISK_FULL)) {
+            return Err(intake_closed(Cause::DiskFull));
         }
         Ok(())
     }
 
-    fn promised_for(&self) -> Duration {
-        PROMISED_FOR.min(self.settings.orphans_kept)
+    fn pin_duration(&self) -> Duration {
+        PIN_DURATION.min(self.settings.orphans_kept)
     }
 
     /// Pins a replica against removal, because an upload relies on it. The caller must hold the file's lock.
-    fn promise(&self, id: &Id) {
-        self.promised.lock().insert(*id, Instant::now());
+    fn pin(&self, id: &Id) {
+        self.pins.lock().insert(*id, Instant::now());
     }
 
-    fn is_promised(&self, id: &Id) -> bool {
-        self.promised.lock().get(id).unwrap_or(&self.began).elapsed() < self.promised_for()
+    fn is_pinned(&self, id: &Id) -> bool {
+        self.pins.lock().get(id).unwrap_or(&self.started).elapsed() < self.pin_duration()
     }
 
-    pub fn figures(&self) -> Vec<(&'static str, f64)> {
-        let (of, counted) = (|figure: &AtomicU64| figure.load(Relaxed) as f64, self.lacking.counted());
+    pub fn metrics(&self) -> Vec<(&'static str, f64)> {
+        let (of, counted) = (|counter: &AtomicU64| counter.load(Relaxed) as f64, self.missing.counts());
         vec![
-            ("uploaded_total", of(&self.figures.uploaded)),
-            ("uploaded_bytes_total", of(&self.figures.uploaded_bytes)),
-            ("fetched_total", of(&self.figures.fetched)),
-            ("damaged_total", of(&self.figures.damaged)),
-            ("removed_total", of(&self.figures.removed)),
-            ("scrub_bytes_total", of(&self.figures.scrubbed_bytes)),
-            ("scrub_passes_total", of(&self.figures.scrub_passes)),
-            ("unfinished_bytes", of(&self.figures.unfinished_bytes)),
+            ("uploaded_total", of(&self.metrics.uploaded)),
+            ("uploaded_bytes_total", of(&self.metrics.uploaded_bytes)),
+            ("fetched_total", of(&self.metrics.fetched)),
+            ("damaged_total", of(&self.metrics.damaged)),
+            ("removed_total", of(&self.metrics.removed)),
+            ("scrub_bytes_total", of(&self.metrics.scrubbed_bytes)),
+            ("scrub_passes_total", of(&self.metrics.scrub_passes)),
+            ("unfinished_bytes", of(&self.metrics.unfinished_bytes)),
             ("known", counted.files as f64),
             ("known_bytes", counted.bytes as f64),
             ("lacking", counted.lacking as f64),
@@ -300,18 +300,22 @@ impl Shelf {
     }
 
     pub fn status(&self, served_by: u64) -> okno_proto::v1::GetFilesStatusResponse {
-        let counted = self.lacking.counted();
+        let counted = self.missing.counts();
         okno_proto::v1::GetFilesStatusResponse {
             served_by,
-            closed: if self.store.get().is_some() { String::new() } else { self.closed.lock().clone() },
+            closed: if self.store.get().is_some() {
+                String::new()
+            } else {
+                self.closed_reason.lock().clone()
+            },
             files: counted.files,
             bytes: counted.bytes,
             lacking: counted.lacking,
             lost: counted.lost,
             lost_ids: counted.lost_ids.iter().map(hex::encode).collect(),
             compared: counted.compared,
-            fetched: self.figures.fetched.load(Relaxed),
-            damaged: self.figures.damaged.load(Relaxed),
+            fetched: self.metrics.fetched.load(Relaxed),
+            damaged: self.metrics.damaged.load(Relaxed),
             file_bytes_max: self.settings.file_bytes_max.as_u64(),
             case_bytes_max: self.settings.case_bytes_max.as_u64(),
             office_day_bytes_max: self.settings.office_day_bytes_max.as_u64(),
@@ -320,29 +324,29 @@ impl Shelf {
 }
 
 /// Runs the store's background tasks until the node stops. It must not run on a quarantined node.
-pub async fn keep(backend: Arc<NodeBackend>) {
-    let (shelf, stop) = (backend.files.clone(), backend.stop.clone());
-    let asking = backend.clone();
+pub async fn run(backend: Arc<NodeBackend>) {
+    let (blobs, stop) = (backend.files.clone(), backend.stop.clone());
+    let node = backend.clone();
     let own = async move {
         loop {
-            let shelf = backend.files.clone();
-            if backend.files.blocking(move || shelf.open()).await == Ok(true) {
+            let blobs = backend.files.clone();
+            if backend.files.blocking(move || blobs.open()).await == Ok(true) {
                 break;
             }
             // Below this feature level there are no files, so the key is not needed.
-            let needed = backend.platform.level() >= okno_domain::level::PAPERS;
+            let needed = backend.platform.level() >= okno_domain::level::DOCUMENTS;
             backend
                 .files
                 .alarms
-                .set(kinds::FILES_CLOSED, needed.then(|| backend.files.closed.lock().clone()));
+                .set(kinds::FILES_CLOSED, needed.then(|| backend.files.closed_reason.lock().clone()));
             tokio::time::sleep(Duration::from_secs(2)).await;
         }
         backend.files.alarms.clear(kinds::FILES_CLOSED);
-        tokio::join!(repair::keep(&backend), sweep::keep(&backend));
+        tokio::join!(repair::run(&backend), sweep::run(&backend));
     };
-    let work = async move { tokio::join!(own, members::look_at_learners(&asking)) };
-    if shelf.threads.handle.spawn(stop.run_until_cancelled_owned(work)).await.is_err() {
-        shelf.alarms.raise((kinds::FILES_LACKING, "the keeper of files has failed: restart the node"));
+    let work = async move { tokio::join!(own, members::poll_learners(&node)) };
+    if blobs.threads.handle.spawn(stop.run_until_cancelled_owned(work)).await.is_err() {
+        blobs.alarms.raise((kinds::FILES_LACKING, "the keeper of files has failed: restart the node"));
     }
 }
 
@@ -353,12 +357,14 @@ fn unavailable(detail: impl Into<String>) -> Failure {
 fn disk_failure(error: FileError) -> Failure {
     tracing::warn!(%error, "a file cannot be read or written");
     match error {
-        FileError::Io(error) if error.kind() == std::io::ErrorKind::StorageFull => shut(Cause::DiskFull),
+        FileError::Io(error) if error.kind() == std::io::ErrorKind::StorageFull => {
+            intake_closed(Cause::DiskFull)
+        }
         other => unavailable(other.to_string()),
     }
 }
 
-fn shut(cause: Cause) -> Failure {
+fn intake_closed(cause: Cause) -> Failure {
     Failure::NotApplied {
         reason: cause.code().to_owned(),
         exhausted: Cause::code_is_exhaustion(cause.code()),
@@ -367,6 +373,6 @@ fn shut(cause: Cause) -> Failure {
     }
 }
 
-fn ended() -> Failure {
+fn task_aborted() -> Failure {
     Failure::Internal { detail: "work on a file ended early".into() }
 }

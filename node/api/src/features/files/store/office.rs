@@ -1,10 +1,10 @@
 //! The blob store of an office server, which has no peers and no quorum. A file stays here until the office
 //! server (`okno-office`) has uploaded it to the cluster.
 
-use super::{FilesSection, Shelf, shut};
+use super::{BlobStore, FilesSection, intake_closed};
 use crate::{
     failure::Failure,
-    offline::file_notes::{Papers, WAITING_MAX},
+    offline::file_notes::{FileNotes, WAITING_MAX},
 };
 use okno_domain::file::{FileId, FileRef};
 use okno_infra::alarms::kinds;
@@ -20,45 +20,45 @@ use std::{
 /// below `FREE_FOR_NEW`, and pieces of uploads in progress below `FREE_FOR_BEGUN`.
 const FREE_FOR_NEW: u64 = 512 * 1024 * 1024;
 const FREE_FOR_BEGUN: u64 = 256 * 1024 * 1024;
-const LOOK_EVERY: Duration = Duration::from_secs(2);
+const POLL_INTERVAL: Duration = Duration::from_secs(2);
 const SWEEP_EVERY: Duration = Duration::from_secs(3_600);
 const PAGE: usize = 1_024;
 
-impl Shelf {
+impl BlobStore {
     /// Creates an office server's blob store over an already open directory.
-    pub fn in_office(data_dir: PathBuf, store: Files, papers: Arc<Papers>) -> std::io::Result<Self> {
-        let mut shelf = Self::at(FilesSection::default(), data_dir, PathBuf::new(), None)?;
-        (shelf.store, shelf.papers) = (store.into(), Some(papers));
-        Ok(shelf)
+    pub fn in_office(data_dir: PathBuf, store: Files, notes: Arc<FileNotes>) -> std::io::Result<Self> {
+        let mut blobs = Self::at(FilesSection::default(), data_dir, PathBuf::new(), None)?;
+        (blobs.store, blobs.notes) = (store.into(), Some(notes));
+        Ok(blobs)
     }
 
     /// Records that the file must be uploaded to the cluster, which takes the place of replication to a
     /// quorum. The caller must hold the file's lock.
     pub(super) async fn note(
         &self,
-        papers: &Arc<Papers>,
+        notes: &Arc<FileNotes>,
         file: &FileRef,
         now_ms: i64,
     ) -> Result<(), Failure> {
-        if papers.count() >= WAITING_MAX {
-            return Err(shut(Cause::DiskFull));
+        if notes.count() >= WAITING_MAX {
+            return Err(intake_closed(Cause::DiskFull));
         }
-        let (papers, file) = (papers.clone(), file.clone());
-        self.blocking(move || papers.stored(&file, now_ms)).await
+        let (notes, file) = (notes.clone(), file.clone());
+        self.blocking(move || notes.stored(&file, now_ms)).await
     }
 
-    /// Removes a replica if `goes` yields true. The file's lock prevents a concurrent upload of the same
+    /// Removes a replica if `should_remove` yields true. The file's lock prevents a concurrent upload of the same
     /// content. The work completes even if the caller stops waiting.
     pub async fn remove_if(
         self: &Arc<Self>,
         id: Id,
-        goes: impl Future<Output = bool> + Send + 'static,
+        should_remove: impl Future<Output = bool> + Send + 'static,
     ) -> Result<(), Failure> {
-        let shelf = self.clone();
+        let blobs = self.clone();
         self.detached(async move {
-            let _turn = shelf.turns.take(&id).await;
-            if goes.await {
-                shelf.with_store(move |files| files.remove(&id)).await?;
+            let _turn = blobs.locks.acquire(&id).await;
+            if should_remove.await {
+                blobs.with_store(move |files| files.remove(&id)).await?;
             }
             Ok(())
         })
@@ -66,19 +66,19 @@ impl Shelf {
     }
 
     /// Removes abandoned uploads, and replicas that a crash has left without a note.
-    async fn sweep_office(self: &Arc<Self>, papers: &Arc<Papers>) -> Result<(), Failure> {
-        let kept = self.settings.unfinished_kept;
-        self.uploads.lock().forget_older(kept);
-        self.promised.lock().retain(|_, at| at.elapsed() < self.promised_for());
-        self.with_store(move |files| files.sweep_partials(SystemTime::now() - kept)).await?;
+    async fn sweep_office(self: &Arc<Self>, notes: &Arc<FileNotes>) -> Result<(), Failure> {
+        let max_age = self.settings.unfinished_kept;
+        self.uploads.lock().forget_older(max_age);
+        self.pins.lock().retain(|_, at| at.elapsed() < self.pin_duration());
+        self.with_store(move |files| files.sweep_partials(SystemTime::now() - max_age)).await?;
         let mut after = None;
         loop {
             let page = self.with_store(move |files| files.list(after.as_ref(), PAGE)).await?;
             let Some(last) = page.last() else { return Ok(()) };
             after = Some(*last);
-            for id in page.into_iter().filter(|id| !papers.waits(FileId(*id))) {
-                let (shelf, papers) = (self.clone(), papers.clone());
-                self.remove_if(id, async move { !papers.waits(FileId(id)) && !shelf.is_promised(&id) })
+            for id in page.into_iter().filter(|id| !notes.is_waiting(FileId(*id))) {
+                let (blobs, notes) = (self.clone(), notes.clone());
+                self.remove_if(id, async move { !notes.is_waiting(FileId(id)) && !blobs.is_pinned(&id) })
                     .await?;
             }
         }
@@ -86,22 +86,22 @@ impl Shelf {
 }
 
 /// Monitors an office server's free disk space and periodically sweeps its blob store. Runs forever.
-pub async fn keep_in_office(shelf: Arc<Shelf>) {
-    let Some(papers) = shelf.papers.clone() else { return };
+pub async fn run_in_office(blobs: Arc<BlobStore>) {
+    let Some(notes) = blobs.notes.clone() else { return };
     let mut swept: Option<Instant> = None;
     loop {
-        let folder = shelf.data_dir.clone();
-        if let Ok(Ok(free)) = shelf.blocking(move || okno_infra::disk::free_bytes(&folder)).await {
+        let folder = blobs.data_dir.clone();
+        if let Ok(Ok(free)) = blobs.blocking(move || okno_infra::disk::free_bytes(&folder)).await {
             let short = |least| (free < least).then(|| format!("less than {least} bytes are free"));
-            shelf.alarms.set(kinds::DISK_FULL, short(FREE_FOR_NEW));
-            shelf.alarms.set(kinds::DISK_STOPPED, short(FREE_FOR_BEGUN));
+            blobs.alarms.set(kinds::DISK_FULL, short(FREE_FOR_NEW));
+            blobs.alarms.set(kinds::DISK_STOPPED, short(FREE_FOR_BEGUN));
         }
         if swept.is_none_or(|at| at.elapsed() >= SWEEP_EVERY) {
             swept = Some(Instant::now());
-            if let Err(failure) = shelf.sweep_office(&papers).await {
+            if let Err(failure) = blobs.sweep_office(&notes).await {
                 tracing::warn!(reason = failure.reason(), "what is left of files is not removed");
             }
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

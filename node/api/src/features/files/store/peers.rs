@@ -1,7 +1,7 @@
 //! File transfer between nodes (`okno.peer.v1.PeerFileService`). The node that needs a file fetches it, over
 //! a connection used only for files. An interrupted transfer resumes at its last offset, from any member.
 
-use super::{READS_MAX, disk_failure, locks::Turn, read::next_piece, unavailable};
+use super::{READS_MAX, disk_failure, locks::KeyGuard, read::next_piece, unavailable};
 use crate::{failure::Failure, node_backend::NodeBackend};
 use futures::{
     StreamExt,
@@ -30,18 +30,18 @@ use tonic::{Code, Request, Response, Status, transport::Channel};
 const STREAM_WINDOW: u32 = 512 * 1024;
 const CONNECTION_WINDOW: u32 = 4 * 1024 * 1024;
 /// If a member sends nothing for this long, the fetch moves on to another member.
-const SILENCE_MAX: Duration = Duration::from_secs(20);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The time that a member gets to fetch a file, plus one second per MiB.
-const KEEP_WITHIN: Duration = Duration::from_secs(40);
+const REPLICATE_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// This node's file transfer connections to other members.
-pub struct Links {
+pub struct PeerConnections {
     /// `None` on an office server.
     dialer: Option<PeerDialer>,
     open: Mutex<BTreeMap<u64, (String, Channel)>>,
 }
 
-impl Links {
+impl PeerConnections {
     pub fn new(dialer: Option<PeerDialer>) -> Self {
         Self { dialer, open: Mutex::default() }
     }
@@ -49,27 +49,27 @@ impl Links {
 
 /// Why a file was not fetched.
 #[derive(Debug)]
-pub enum Unfetched {
+pub enum FetchError {
     /// Every reachable member reports that it has no intact replica.
     Lost,
     Failed(Failure),
 }
 
-impl From<Failure> for Unfetched {
+impl From<Failure> for FetchError {
     fn from(failure: Failure) -> Self {
         Self::Failed(failure)
     }
 }
 
-impl From<Unfetched> for Failure {
-    fn from(why: Unfetched) -> Self {
+impl From<FetchError> for Failure {
+    fn from(why: FetchError) -> Self {
         match why {
-            Unfetched::Lost => Self::not_applied(
+            FetchError::Lost => Self::not_applied(
                 "FILE_OUT_OF_REACH",
                 Duration::from_secs(5),
                 "no node within reach has a sound copy of the file",
             ),
-            Unfetched::Failed(failure) => failure,
+            FetchError::Failed(failure) => failure,
         }
     }
 }
@@ -89,7 +89,7 @@ async fn client(backend: &NodeBackend, node: u64) -> Result<PeerFileServiceClien
     }
     let dialer = links.dialer.as_ref().ok_or_else(|| Status::unavailable("there are no peers"))?;
     let made = dialer.channel_with(node, address, STREAM_WINDOW, CONNECTION_WINDOW).await;
-    let channel = made.map_err(|error| Status::unavailable(okno_infra::chain(&error)))?;
+    let channel = made.map_err(|error| Status::unavailable(okno_infra::error_chain(&error)))?;
     links.open.lock().insert(node, (address.clone(), channel.clone()));
     Ok(PeerFileServiceClient::new(channel))
 }
@@ -98,29 +98,29 @@ fn cluster_id(backend: &NodeBackend) -> bytes::Bytes {
     backend.cluster.status().cluster.as_bytes().to_vec().into()
 }
 
-fn of_node(node: u64, status: &Status) -> Failure {
+fn peer_failure(node: u64, status: &Status) -> Failure {
     unavailable(format!("node {node}: {}", status.message()))
 }
 
 /// Requests the other voters to fetch a file from this node. Returns the nodes that have the file as soon as
 /// they form a quorum of voters. The remaining voters continue in the background.
-pub async fn place(backend: &Arc<NodeBackend>, id: Id, size: u64) -> Result<Vec<u64>, Failure> {
+pub async fn replicate(backend: &Arc<NodeBackend>, id: Id, size: u64) -> Result<Vec<u64>, Failure> {
     let voters: Vec<u64> = backend.cluster.members().voters().collect();
-    let within = KEEP_WITHIN + Duration::from_secs(size >> 20);
+    let within = REPLICATE_TIMEOUT + Duration::from_secs(size >> 20);
     let (mut holders, others): (Vec<u64>, Vec<u64>) = voters.iter().partition(|id| **id == backend.node_id);
-    let ask = |node: u64| async move {
+    let call = |node: u64| async move {
         let message = wire::KeepFileRequest { cluster_id: cluster_id(backend), id: id.to_vec().into(), size };
         let mut request = Request::new(message);
         request.set_timeout(within);
-        let kept = async { client(backend, node).await?.keep_file(request).await };
-        kept.await.map(|_| node).map_err(|status| format!("node {node}: {}", status.message()))
+        let stored = async { client(backend, node).await?.keep_file(request).await };
+        stored.await.map(|_| node).map_err(|status| format!("node {node}: {}", status.message()))
     };
-    let (mut asked, mut reasons) = (FuturesUnordered::new(), Vec::new());
+    let (mut pending, mut reasons) = (FuturesUnordered::new(), Vec::new());
     for node in others {
-        asked.push(ask(node));
+        pending.push(call(node));
     }
-    while !okno_runtime::files::is_placed(&voters, &holders) {
-        match asked.next().await {
+    while !okno_runtime::files::is_on_quorum(&voters, &holders) {
+        match pending.next().await {
             Some(Ok(node)) => holders.push(node),
             Some(Err(reason)) => reasons.push(reason),
             None => {
@@ -136,70 +136,71 @@ pub async fn place(backend: &Arc<NodeBackend>, id: Id, size: u64) -> Result<Vec<
     Ok(holders)
 }
 
-/// Fetches a file and replaces any local replica. Tries the nodes in `first` before other reachable members.
+/// Fetches a file and replaces any local replica. Tries the nodes in `preferred` before other reachable members.
 /// Call it on the file threads, with the file's lock held.
 pub async fn fetch(
     backend: &NodeBackend,
-    _turn: &Turn,
+    _turn: &KeyGuard,
     id: Id,
     size: u64,
-    first: &[u64],
-) -> Result<(), Unfetched> {
-    backend.files.room(false)?;
+    preferred: &[u64],
+) -> Result<(), FetchError> {
+    backend.files.check_space(false)?;
     let members = backend.cluster.status().members;
     let mut sources: Vec<u64> = members
         .iter()
         .filter(|member| member.id != backend.node_id && member.connected && !member.quarantined)
         .map(|member| member.id)
         .collect();
-    sources.sort_by_key(|node| !first.contains(node));
-    let alone = sources.is_empty() && members.len() > 1;
-    let mut why = if alone { unavailable("no other node is within reach").into() } else { Unfetched::Lost };
+    sources.sort_by_key(|node| !preferred.contains(node));
+    let isolated = sources.is_empty() && members.len() > 1;
+    let mut why =
+        if isolated { unavailable("no other node is within reach").into() } else { FetchError::Lost };
     for node in sources {
         match fetch_from(backend, node, id, size).await {
             Ok(()) => {
-                backend.files.figures.fetched.fetch_add(1, Relaxed);
+                backend.files.metrics.fetched.fetch_add(1, Relaxed);
                 return Ok(());
             }
-            Err(Unfetched::Lost) => {}
+            Err(FetchError::Lost) => {}
             Err(failed) => why = failed,
         }
     }
     Err(why)
 }
 
-async fn fetch_from(backend: &NodeBackend, node: u64, id: Id, size: u64) -> Result<(), Unfetched> {
-    let shelf = &backend.files;
+async fn fetch_from(backend: &NodeBackend, node: u64, id: Id, size: u64) -> Result<(), FetchError> {
+    let blobs = &backend.files;
     let failed = |status: Status| match status.code() {
-        Code::NotFound => Unfetched::Lost,
-        _ => of_node(node, &status).into(),
+        Code::NotFound => FetchError::Lost,
+        _ => peer_failure(node, &status).into(),
     };
-    let silent = |_| Unfetched::from(unavailable(format!("node {node} has fallen silent")));
+    let silent = |_| FetchError::from(unavailable(format!("node {node} has fallen silent")));
     // Do not create a partial file until a member is known to have the file.
-    let begun = shelf.with_store(move |files| files.has_partial(&id).then(|| files.partial(&id)).transpose());
+    let begun = blobs.with_store(move |files| files.has_partial(&id).then(|| files.partial(&id)).transpose());
     let begun = begun.await?;
     let offset = begun.as_ref().map_or(0, okno_storage::files::Partial::size);
     let request = wire::ReadFileRequest { cluster_id: cluster_id(backend), id: id.to_vec().into(), offset };
     let opened = async { client(backend, node).await?.read_file(request).await };
-    let mut pieces = timeout(SILENCE_MAX, opened).await.map_err(silent)?.map_err(failed)?.into_inner();
+    let mut pieces = timeout(IDLE_TIMEOUT, opened).await.map_err(silent)?.map_err(failed)?.into_inner();
     let mut partial = match begun {
         Some(partial) => partial,
-        None => shelf.with_store(move |files| files.partial(&id)).await?,
+        None => blobs.with_store(move |files| files.partial(&id)).await?,
     };
     while partial.size() < size {
-        let piece = timeout(SILENCE_MAX, pieces.message()).await.map_err(silent)?.map_err(failed)?;
+        let piece = timeout(IDLE_TIMEOUT, pieces.message()).await.map_err(silent)?.map_err(failed)?;
         let piece = piece.ok_or_else(|| unavailable(format!("node {node} sent too little")))?;
-        partial = shelf.with_store(move |_| partial.append(&piece.data).map(|()| partial)).await?;
+        partial = blobs.with_store(move |_| partial.append(&piece.data).map(|()| partial)).await?;
     }
-    let kept = shelf.with_store(move |files| {
+    let stored = blobs.with_store(move |files| {
         let whole = partial.finish()?;
         if *whole.id() != id {
             files.forget_partial(&id)?;
             return Err(FileError::Mismatch { found: *whole.id() });
         }
-        files.keep(whole)
+        files.store(whole)
     });
-    Ok(kept.await?)
+    Ok(stored.await?)
 }
 
 /// Returns the log index up to which a member has all obtainable files, and the number of files that it
@@ -208,36 +209,36 @@ pub async fn count(backend: &Arc<NodeBackend>, node: u64) -> Result<wire::CountF
     if node == backend.node_id {
         return own_count(backend);
     }
-    let asking = backend.clone();
-    let ask = async move {
-        let mut request = Request::new(wire::CountFilesRequest { cluster_id: cluster_id(&asking) });
+    let caller = backend.clone();
+    let call = async move {
+        let mut request = Request::new(wire::CountFilesRequest { cluster_id: cluster_id(&caller) });
         request.set_timeout(Duration::from_secs(2));
-        let counted = async { client(&asking, node).await?.count_files(request).await };
-        counted.await.map(Response::into_inner).map_err(|status| of_node(node, &status))
+        let counted = async { client(&caller, node).await?.count_files(request).await };
+        counted.await.map(Response::into_inner).map_err(|status| peer_failure(node, &status))
     };
-    backend.files.detached(ask).await
+    backend.files.detached(call).await
 }
 
 fn own_count(backend: &NodeBackend) -> Result<wire::CountFilesResponse, Failure> {
     backend.files.store()?;
-    let counted = backend.files.lacking.counted();
+    let counted = backend.files.missing.counts();
     Ok(wire::CountFilesResponse {
-        compared_index: counted.whole_up_to,
+        compared_index: counted.complete_up_to,
         lacking: counted.lacking - counted.lost,
     })
 }
 
 /// Returns the gRPC service to register on the peer listener.
-pub fn service(backend: Arc<NodeBackend>) -> PeerFileServiceServer<Served> {
-    PeerFileServiceServer::new(Served { backend, reads: Arc::new(Semaphore::new(READS_MAX)) })
+pub fn service(backend: Arc<NodeBackend>) -> PeerFileServiceServer<PeerFiles> {
+    PeerFileServiceServer::new(PeerFiles { backend, reads: Arc::new(Semaphore::new(READS_MAX)) })
 }
 
-pub struct Served {
+pub struct PeerFiles {
     backend: Arc<NodeBackend>,
     reads: Arc<Semaphore>,
 }
 
-impl Served {
+impl PeerFiles {
     /// Returns the caller's node id if it is a current member of this cluster. The certificate alone is not
     /// enough: it outlives the membership, and a cluster restored from this one has the same certificate
     /// authority.
@@ -253,7 +254,7 @@ fn id_of(bytes: &[u8]) -> Result<Id, Status> {
     bytes.try_into().map_err(|_| Status::invalid_argument("an id has 32 bytes"))
 }
 
-fn told(failure: Failure) -> Status {
+fn to_status(failure: Failure) -> Status {
     Status::unavailable(match failure {
         Failure::NotApplied { reason, detail, .. } => format!("{reason}: {detail}"),
         other => other.reason().to_owned(),
@@ -261,19 +262,19 @@ fn told(failure: Failure) -> Status {
 }
 
 /// Converts a read error into the status for a peer. Schedules a damaged replica for repair.
-fn unread(backend: &NodeBackend, id: Id, error: FileError) -> Status {
+fn read_error_status(backend: &NodeBackend, id: Id, error: FileError) -> Status {
     match error {
         FileError::Missing => Status::not_found("it is not here"),
         FileError::Damaged(_) => {
             backend.files.found_damaged(id, &error);
             Status::not_found("it is damaged here")
         }
-        other => told(disk_failure(other)),
+        other => to_status(disk_failure(other)),
     }
 }
 
 #[tonic::async_trait]
-impl PeerFileService for Served {
+impl PeerFileService for PeerFiles {
     type ReadFileStream = BoxStream<'static, Result<wire::ReadFileResponse, Status>>;
 
     async fn keep_file(
@@ -283,15 +284,15 @@ impl PeerFileService for Served {
         let from = self.member(&request, &request.get_ref().cluster_id)?;
         let (id, size, backend) =
             (id_of(&request.get_ref().id)?, request.get_ref().size, self.backend.clone());
-        let turn = backend.files.turns.take(&id).await;
+        let guard = backend.files.locks.acquire(&id).await;
         let work = async move {
-            backend.files.promise(&id);
-            if !backend.files.is_sound(id).await? {
-                fetch(&backend, &turn, id, size, &[from]).await?;
+            backend.files.pin(&id);
+            if !backend.files.is_intact(id).await? {
+                fetch(&backend, &guard, id, size, &[from]).await?;
             }
             Ok(())
         };
-        self.backend.files.detached(work).await.map_err(told)?;
+        self.backend.files.detached(work).await.map_err(to_status)?;
         Ok(Response::new(wire::KeepFileResponse {}))
     }
 
@@ -309,12 +310,13 @@ impl PeerFileService for Served {
                 .read(&id)
                 .and_then(|mut reader| Ok(reader.seek(SeekFrom::Start(offset)).map(|_| reader)?)))
         });
-        let reader = opened.await.map_err(told)?.map_err(|error| unread(&backend, id, error))?;
+        let reader =
+            opened.await.map_err(to_status)?.map_err(|error| read_error_status(&backend, id, error))?;
         let pieces =
             stream::try_unfold((backend, reader, permit), move |(backend, reader, permit)| async move {
                 let read =
-                    backend.files.blocking(move || next_piece(reader, u64::MAX)).await.map_err(told)?;
-                let (reader, data) = read.map_err(|error| unread(&backend, id, error))?;
+                    backend.files.blocking(move || next_piece(reader, u64::MAX)).await.map_err(to_status)?;
+                let (reader, data) = read.map_err(|error| read_error_status(&backend, id, error))?;
                 Ok((!data.is_empty()).then_some((wire::ReadFileResponse { data }, (backend, reader, permit))))
             });
         Ok(Response::new(pieces.boxed()))
@@ -325,6 +327,6 @@ impl PeerFileService for Served {
         request: Request<wire::CountFilesRequest>,
     ) -> Result<Response<wire::CountFilesResponse>, Status> {
         self.member(&request, &request.get_ref().cluster_id)?;
-        own_count(&self.backend).map(Response::new).map_err(told)
+        own_count(&self.backend).map(Response::new).map_err(to_status)
     }
 }

@@ -1,11 +1,11 @@
 //! Reading files. If this node's replica is missing or damaged, the node first fetches one from a peer, and
 //! the caller only sees a delay.
 
-use super::{Shelf, disk_failure, known::Known, peers};
+use super::{BlobStore, disk_failure, known::FileInfo, peers};
 use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use bytes::Bytes;
 use okno_domain::file::{FileId, FileRef};
-use okno_storage::files::{FileError, PIECE_BYTES, Reader};
+use okno_storage::files::{CHUNK_BYTES, FileError, Reader};
 use std::{
     io::{Read, Seek, SeekFrom},
     sync::Arc,
@@ -14,20 +14,20 @@ use std::{
 use tokio::sync::OwnedSemaphorePermit;
 
 /// The size of the largest file that [`Backend::read_file_bytes`] loads into memory.
-const WHOLE_MAX: u64 = 16 * 1024 * 1024;
+const IN_MEMORY_MAX: u64 = 16 * 1024 * 1024;
 
-/// Reads up to `most` bytes, and at most one piece. Returns no bytes at the end of the file.
-pub(super) fn next_piece(mut reader: Reader, most: u64) -> Result<(Reader, Bytes), FileError> {
-    let mut piece = vec![0; most.min(PIECE_BYTES as u64) as usize];
+/// Reads up to `limit` bytes, and at most one piece. Returns no bytes at the end of the file.
+pub(super) fn next_piece(mut reader: Reader, limit: u64) -> Result<(Reader, Bytes), FileError> {
+    let mut piece = vec![0; limit.min(CHUNK_BYTES as u64) as usize];
     let read = reader.read(&mut piece)?;
     piece.truncate(read);
     Ok((reader, piece.into()))
 }
 
 /// A reader that streams a byte range of a file to a caller.
-pub struct Content {
+pub struct RangeReader {
     backend: Arc<Backend>,
-    known: Known,
+    info: FileInfo,
     reader: Option<Reader>,
     /// The offset of the next byte to read.
     pub offset: u64,
@@ -35,10 +35,10 @@ pub struct Content {
     _permit: OwnedSemaphorePermit,
 }
 
-impl Content {
+impl RangeReader {
     /// Starts a read at `offset`. A `length` of 0 reads to the end of the file.
-    pub fn new(backend: Arc<Backend>, known: Known, offset: u64, length: u64) -> Result<Self, Failure> {
-        let size = known.file.size;
+    pub fn new(backend: Arc<Backend>, info: FileInfo, offset: u64, length: u64) -> Result<Self, Failure> {
+        let size = info.file.size;
         if offset > size {
             return Err(Failure::field("offset", "дальше конца файла", &format!("expected at most {size}")));
         }
@@ -47,7 +47,7 @@ impl Content {
         let _permit =
             permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being read"))?;
         let end = if length == 0 { size } else { size.min(offset.saturating_add(length)) };
-        Ok(Self { backend, known, reader: None, offset, end, _permit })
+        Ok(Self { backend, info, reader: None, offset, end, _permit })
     }
 
     /// Returns the next piece, or `None` at the end of the range.
@@ -58,7 +58,7 @@ impl Content {
         let piece = match self.read().await? {
             Ok(piece) => piece,
             Err(_) => {
-                self.backend.have_sound(&self.known).await?;
+                self.backend.ensure_intact(&self.info).await?;
                 self.read().await?.map_err(disk_failure)?
             }
         };
@@ -67,7 +67,7 @@ impl Content {
     }
 
     async fn read(&mut self) -> Result<Result<Bytes, FileError>, Failure> {
-        let (open, id, offset, end) = (self.reader.take(), self.known.file.id.0, self.offset, self.end);
+        let (open, id, offset, end) = (self.reader.take(), self.info.file.id.0, self.offset, self.end);
         let read = self.backend.files.with_store(move |files| {
             Ok(open.map_or_else(|| files.read(&id), Ok).and_then(|mut reader| {
                 reader.seek(SeekFrom::Start(offset))?;
@@ -83,13 +83,13 @@ impl Content {
 
 impl Backend {
     /// Verifies this node's replica, and fetches a new one if it is missing or damaged.
-    async fn have_sound(self: &Arc<Self>, known: &Known) -> Result<(), Failure> {
+    async fn ensure_intact(self: &Arc<Self>, info: &FileInfo) -> Result<(), Failure> {
         let backend = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
-        let (id, size, holders) = (known.file.id.0, known.file.size, known.holders.clone());
-        let turn = self.files.turns.take(&id).await;
+        let (id, size, holders) = (info.file.id.0, info.file.size, info.holders.clone());
+        let guard = self.files.locks.acquire(&id).await;
         let work = async move {
-            if !backend.files.is_sound(id).await? {
-                peers::fetch(&backend, &turn, id, size, &holders).await?;
+            if !backend.files.is_intact(id).await? {
+                peers::fetch(&backend, &guard, id, size, &holders).await?;
             }
             Ok(())
         };
@@ -97,27 +97,28 @@ impl Backend {
     }
 
     /// Opens the decrypted content of a file that the caller may read. The handler must record the read in
-    /// the audit log. The reader blocks, so use it in [`Shelf::blocking`]. Damage in the middle of the
+    /// the audit log. The reader blocks, so use it in [`BlobStore::blocking`]. Damage in the middle of the
     /// replica fails this read, and the next read gets a repaired replica.
     pub async fn read_file(
         self: &Arc<Self>,
         context: &CallContext,
         id: FileId,
-    ) -> Result<(FileRef, Plain), Failure> {
-        let known = self.file_readable(context, id).await?;
+    ) -> Result<(FileRef, PlainReader), Failure> {
+        let info = self.file_readable(context, id).await?;
         let opened = self.files.with_store(move |files| Ok(files.read(&id.0))).await?;
         let reader = match opened {
-            Ok(reader) if !self.files.lacking.is_rotten(&id.0) => reader,
+            Ok(reader) if !self.files.missing.needs_repair(&id.0) => reader,
             _ => {
-                let sound = tokio::time::timeout_at(context.deadline.into(), self.have_sound(&known)).await;
+                let repaired =
+                    tokio::time::timeout_at(context.deadline.into(), self.ensure_intact(&info)).await;
                 let pause = Duration::from_millis(200);
-                sound.map_err(|_| {
+                repaired.map_err(|_| {
                     Failure::not_applied("FILE_IN_WORK", pause, "the file is being fetched")
                 })??;
                 self.files.with_store(move |files| files.read(&id.0)).await?
             }
         };
-        Ok((known.file, Plain { reader, id, shelf: self.files.clone() }))
+        Ok((info.file, PlainReader { reader, id, blobs: self.files.clone() }))
     }
 
     /// Reads a whole file into memory, if the caller may read it and it is at most 16 MiB.
@@ -126,16 +127,16 @@ impl Backend {
         context: &CallContext,
         id: FileId,
     ) -> Result<(FileRef, Vec<u8>), Failure> {
-        let known = self.file_readable(context, id).await?;
-        let file = known.file.clone();
-        if file.size > WHOLE_MAX {
+        let info = self.file_readable(context, id).await?;
+        let file = info.file.clone();
+        if file.size > IN_MEMORY_MAX {
             return Err(Failure::field(
                 "id",
                 "файл слишком велик для этого",
                 "expected a file of at most 16 MiB",
             ));
         }
-        let (mut content, mut bytes) = (Content::new(self.clone(), known, 0, 0)?, Vec::new());
+        let (mut content, mut bytes) = (RangeReader::new(self.clone(), info, 0, 0)?, Vec::new());
         while let Some(piece) = content.next().await? {
             bytes.extend_from_slice(&piece);
         }
@@ -144,17 +145,17 @@ impl Backend {
 }
 
 /// A blocking reader of a replica's decrypted content. A read error schedules the replica for repair.
-pub struct Plain {
+pub struct PlainReader {
     reader: Reader,
     id: FileId,
-    shelf: Arc<Shelf>,
+    blobs: Arc<BlobStore>,
 }
 
-impl Read for Plain {
+impl Read for PlainReader {
     fn read(&mut self, into: &mut [u8]) -> std::io::Result<usize> {
         self.reader.read(into).map_err(|error| {
             let error = FileError::from(error);
-            self.shelf.found_damaged(self.id.0, &error);
+            self.blobs.found_damaged(self.id.0, &error);
             error.into()
         })
     }

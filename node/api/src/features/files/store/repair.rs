@@ -3,9 +3,9 @@
 //! installing a snapshot or missing commits, and once a day.
 
 use super::{
-    DAY, Shelf,
-    known::Known,
-    peers::{self, Unfetched},
+    BlobStore, DAY,
+    known::FileInfo,
+    peers::{self, FetchError},
 };
 use crate::{failure::Failure, node_backend::NodeBackend};
 use futures::{StreamExt, stream};
@@ -24,18 +24,18 @@ use tokio::sync::{Notify, broadcast::error::RecvError};
 /// The maximum number of missing files that are tracked. The next comparison finds the rest again.
 const WANTED_MAX: usize = 10_000;
 /// The number of concurrent fetches, counted separately for the repair queue and for the comparison.
-const AT_ONCE: usize = 2;
+const FETCHES_MAX: usize = 2;
 const PAGE: usize = 256;
 /// The bounds of the backoff between attempts to fetch a file. `PAUSE_MAX` is also the minimum pause after a
 /// comparison that could not track all missing files.
 const PAUSE_MIN: Duration = Duration::from_millis(500);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// An alarm is raised when a file has been missing for this long.
-const LACKING_MAX: Duration = Duration::from_secs(600);
-const LOST_NAMED: usize = 20;
+const MISSING_ALARM_AFTER: Duration = Duration::from_secs(600);
+const LOST_IDS_MAX: usize = 20;
 
 /// A file that must be checked, and fetched if necessary.
-struct Want {
+struct RepairItem {
     /// The index of the commit that referred to the file, or 0 for an old file.
     index: u64,
     since: Instant,
@@ -47,8 +47,8 @@ struct Want {
 }
 
 #[derive(Default)]
-struct Book {
-    wanted: BTreeMap<Id, Want>,
+struct RepairState {
+    wanted: BTreeMap<Id, RepairItem>,
     /// Every commit up to this index has been seen, or is covered by a recorded gap.
     followed: u64,
     /// The number of events that required a full comparison. `compared` is its value when the last completed
@@ -57,20 +57,20 @@ struct Book {
     compared: Option<u64>,
     /// The number of files that the last comparison could neither fetch nor track, and how many of those are
     /// lost.
-    beyond: (u64, u64),
+    untracked: (u64, u64),
     /// The number of files and their total size at the last comparison.
     known: (u64, u64),
 }
 
 /// Tracks the files that are missing or damaged on this node.
 #[derive(Default)]
-pub struct Lacking {
-    book: Mutex<Book>,
+pub struct MissingFiles {
+    state: Mutex<RepairState>,
     wake: Notify,
     compare: Notify,
 }
 
-pub struct Counted {
+pub struct FileCounts {
     pub files: u64,
     pub bytes: u64,
     pub lacking: u64,
@@ -78,20 +78,26 @@ pub struct Counted {
     pub lost_ids: Vec<Id>,
     pub compared: bool,
     /// Every file committed up to this log index is either on this node or lost.
-    pub whole_up_to: u64,
+    pub complete_up_to: u64,
     longest: Duration,
 }
 
-impl Lacking {
+impl MissingFiles {
     /// Queues a file for repair. Returns false if the queue is full.
     fn want(&self, id: Id, index: u64, damaged: bool, lost: bool) -> bool {
-        let (mut book, now) = (self.book.lock(), Instant::now());
-        if book.wanted.len() >= WANTED_MAX && !book.wanted.contains_key(&id) {
+        let (mut state, now) = (self.state.lock(), Instant::now());
+        if state.wanted.len() >= WANTED_MAX && !state.wanted.contains_key(&id) {
             return false;
         }
-        let new =
-            Want { index, since: now, due: now, backoff: Backoff::new(PAUSE_MIN, PAUSE_MAX), damaged, lost };
-        let want = book.wanted.entry(id).or_insert(new);
+        let new = RepairItem {
+            index,
+            since: now,
+            due: now,
+            backoff: Backoff::new(PAUSE_MIN, PAUSE_MAX),
+            damaged,
+            lost,
+        };
+        let want = state.wanted.entry(id).or_insert(new);
         want.damaged |= damaged;
         self.wake.notify_one();
         true
@@ -99,65 +105,65 @@ impl Lacking {
 
     /// Records that commits may have been missed, and triggers a full comparison.
     fn gap(&self) {
-        self.book.lock().gaps += 1;
+        self.state.lock().gaps += 1;
         self.compare.notify_one();
     }
 
-    pub fn is_rotten(&self, id: &Id) -> bool {
-        self.book.lock().wanted.get(id).is_some_and(|want| want.damaged)
+    pub fn needs_repair(&self, id: &Id) -> bool {
+        self.state.lock().wanted.get(id).is_some_and(|want| want.damaged)
     }
 
     pub fn compare_soon(&self) {
         self.compare.notify_one();
     }
 
-    pub fn counted(&self) -> Counted {
-        let book = self.book.lock();
-        let lost = || book.wanted.iter().filter(|(_, want)| want.lost).map(|(id, _)| *id);
-        let compared = book.compared == Some(book.gaps);
-        let open = book.wanted.values().filter(|want| !want.lost).map(|want| want.index.saturating_sub(1));
-        Counted {
-            files: book.known.0,
-            bytes: book.known.1,
-            lacking: book.wanted.len() as u64 + book.beyond.0,
-            lost: lost().count() as u64 + book.beyond.1,
-            lost_ids: lost().take(LOST_NAMED).collect(),
+    pub fn counts(&self) -> FileCounts {
+        let state = self.state.lock();
+        let lost = || state.wanted.iter().filter(|(_, want)| want.lost).map(|(id, _)| *id);
+        let compared = state.compared == Some(state.gaps);
+        let open = state.wanted.values().filter(|want| !want.lost).map(|want| want.index.saturating_sub(1));
+        FileCounts {
+            files: state.known.0,
+            bytes: state.known.1,
+            lacking: state.wanted.len() as u64 + state.untracked.0,
+            lost: lost().count() as u64 + state.untracked.1,
+            lost_ids: lost().take(LOST_IDS_MAX).collect(),
             compared,
-            whole_up_to: match compared && book.beyond.0 == book.beyond.1 {
-                true => open.fold(book.followed, u64::min),
+            complete_up_to: match compared && state.untracked.0 == state.untracked.1 {
+                true => open.fold(state.followed, u64::min),
                 false => 0,
             },
-            longest: book.wanted.values().map(|want| want.since.elapsed()).max().unwrap_or_default(),
+            longest: state.wanted.values().map(|want| want.since.elapsed()).max().unwrap_or_default(),
         }
     }
 }
 
-impl Shelf {
+impl BlobStore {
     /// Queues a damaged replica for repair. The replica stays until an intact one replaces it, because its
     /// undamaged pieces may be all that is left of the file.
     pub(super) fn found_damaged(&self, id: Id, error: &FileError) {
-        if !self.lacking.is_rotten(&id) {
+        if !self.missing.needs_repair(&id) {
             tracing::error!(file = hex::encode(id), %error, "a copy is damaged and will be fetched again");
-            self.figures.damaged.fetch_add(1, Relaxed);
+            self.metrics.damaged.fetch_add(1, Relaxed);
         }
         // If the queue is full, the next read detects the damage again.
-        self.lacking.want(id, 0, true, false);
+        self.missing.want(id, 0, true, false);
     }
 
     /// Returns whether the local replica was found damaged and has not been replaced since.
     pub fn is_damaged(&self, id: &Id) -> bool {
-        self.lacking.book.lock().wanted.get(id).is_some_and(|want| want.damaged)
+        self.missing.state.lock().wanted.get(id).is_some_and(|want| want.damaged)
     }
 
     /// Removes a file from the repair queue, because an intact replica has been restored from a backup.
-    pub fn returned(&self, id: &Id) {
-        self.lacking.book.lock().wanted.remove(id);
+    pub fn mark_restored(&self, id: &Id) {
+        self.missing.state.lock().wanted.remove(id);
     }
 
     /// Reads the whole replica and returns whether it is intact. An intact replica is durable on disk when
     /// this returns.
-    pub(super) async fn is_sound(&self, id: Id) -> Result<bool, Failure> {
-        match self.with_store(move |files| Ok(files.verify(&id).and_then(|_| files.settle(&id)))).await? {
+    pub(super) async fn is_intact(&self, id: Id) -> Result<bool, Failure> {
+        match self.with_store(move |files| Ok(files.verify(&id).and_then(|_| files.sync_entry(&id)))).await? {
             Ok(()) => Ok(true),
             Err(FileError::Missing) => Ok(false),
             Err(error) => {
@@ -168,14 +174,14 @@ impl Shelf {
     }
 }
 
-pub async fn keep(backend: &Arc<NodeBackend>) {
+pub async fn run(backend: &Arc<NodeBackend>) {
     tokio::join!(follow(backend), compare(backend), fetch_wanted(backend));
 }
 
 async fn follow(backend: &NodeBackend) {
-    let lacking = &backend.files.lacking;
+    let lacking = &backend.files.missing;
     let mut slices = backend.query.subscribe();
-    lacking.book.lock().followed = backend.query.applied().0;
+    lacking.state.lock().followed = backend.query.applied().0;
     lacking.gap();
     loop {
         let slice = match slices.recv().await {
@@ -188,7 +194,7 @@ async fn follow(backend: &NodeBackend) {
         };
         // An installed snapshot is reported as a slice without entries.
         let mut missed = slice.entries.is_empty();
-        for entry in slice.entries.iter().filter(|entry| entry.moved) {
+        for entry in slice.entries.iter().filter(|entry| entry.changed) {
             let entity = entry.entity.as_ref().filter(|entity| entity.kind() == Kind::File.name());
             if let Some(id) = entity.and_then(|entity| super::known::id_of(entity.id()).ok()) {
                 missed |= !lacking.want(id, entry.index, false, false);
@@ -197,57 +203,58 @@ async fn follow(backend: &NodeBackend) {
         if missed {
             lacking.gap();
         }
-        let mut book = lacking.book.lock();
-        book.followed = book.followed.max(slice.last);
+        let mut state = lacking.state.lock();
+        state.followed = state.followed.max(slice.last);
     }
 }
 
 /// Ensures that this node has a file, if the state knows the file.
-async fn have(backend: &Arc<NodeBackend>, id: Id, damaged: bool) -> Result<(), Unfetched> {
-    let (shelf, reading) = (&backend.files, backend.clone());
-    let turn = shelf.turns.take(&id).await;
+async fn ensure_local(backend: &Arc<NodeBackend>, id: Id, damaged: bool) -> Result<(), FetchError> {
+    let (blobs, reading) = (&backend.files, backend.clone());
+    let guard = blobs.locks.acquire(&id).await;
     let here = match damaged {
-        true => shelf.is_sound(id).await?,
-        false => shelf.with_store(move |files| Ok(files.has(&id))).await?,
+        true => blobs.is_intact(id).await?,
+        false => blobs.with_store(move |files| Ok(files.has(&id))).await?,
     };
     if here {
         return Ok(());
     }
-    let known = shelf.blocking(move || reading.file_known(&id).map_err(|error| reading.unreadable(error)));
-    let Some(Known { file, holders, .. }) = known.await?? else { return Ok(()) };
+    let known =
+        blobs.blocking(move || reading.file_info(&id).map_err(|error| reading.storage_failure(error)));
+    let Some(FileInfo { file, holders, .. }) = known.await?? else { return Ok(()) };
     // The last free disk space is reserved for the Raft log.
-    shelf.room(true)?;
-    peers::fetch(backend, &turn, id, file.size, &holders).await
+    blobs.check_space(true)?;
+    peers::fetch(backend, &guard, id, file.size, &holders).await
 }
 
 async fn fetch_wanted(backend: &Arc<NodeBackend>) {
-    let lacking = &backend.files.lacking;
+    let lacking = &backend.files.missing;
     loop {
         let mut due: Vec<(Instant, Id, bool)> = {
-            let (book, now) = (lacking.book.lock(), Instant::now());
-            let due = book.wanted.iter().filter(|(_, want)| want.due <= now);
+            let (state, now) = (lacking.state.lock(), Instant::now());
+            let due = state.wanted.iter().filter(|(_, want)| want.due <= now);
             due.map(|(id, want)| (want.due, *id, want.damaged)).collect()
         };
         due.sort_unstable();
         due.truncate(PAGE);
         let idle = due.is_empty();
-        let tried = stream::iter(due).for_each_concurrent(AT_ONCE, |(_, id, damaged)| async move {
-            let outcome = have(backend, id, damaged).await;
-            let mut book = lacking.book.lock();
-            let Some(want) = book.wanted.get_mut(&id) else { return };
+        let tried = stream::iter(due).for_each_concurrent(FETCHES_MAX, |(_, id, damaged)| async move {
+            let outcome = ensure_local(backend, id, damaged).await;
+            let mut state = lacking.state.lock();
+            let Some(want) = state.wanted.get_mut(&id) else { return };
             match outcome {
                 // The replica was found damaged in the meantime.
                 Ok(()) if want.damaged != damaged => {}
-                Ok(()) => drop(book.wanted.remove(&id)),
+                Ok(()) => drop(state.wanted.remove(&id)),
                 Err(why) => {
                     tracing::debug!(file = hex::encode(id), ?why, "a file was not fetched");
-                    want.lost = matches!(why, Unfetched::Lost);
+                    want.lost = matches!(why, FetchError::Lost);
                     want.due = Instant::now() + want.backoff.next_delay();
                 }
             }
         });
         tried.await;
-        let Counted { lacking: count, lost, lost_ids, longest, .. } = lacking.counted();
+        let FileCounts { lacking: count, lost, lost_ids, longest, .. } = lacking.counts();
         let first = lost_ids.first().map(hex::encode);
         let alarms = &backend.files.alarms;
         alarms.set(
@@ -256,7 +263,7 @@ async fn fetch_wanted(backend: &Arc<NodeBackend>) {
                 format!("no member within reach has a sound copy of {lost} files, such as {first}")
             }),
         );
-        let long = count > lost && longest >= LACKING_MAX;
+        let long = count > lost && longest >= MISSING_ALARM_AFTER;
         alarms.set(kinds::FILES_LACKING, long.then(|| format!("{} files are not fetched yet", count - lost)));
         if idle {
             _ = tokio::time::timeout(PAUSE_MIN, lacking.wake.notified()).await;
@@ -265,16 +272,16 @@ async fn fetch_wanted(backend: &Arc<NodeBackend>) {
 }
 
 async fn compare(backend: &Arc<NodeBackend>) {
-    let lacking = &backend.files.lacking;
+    let lacking = &backend.files.missing;
     let mut pause = DAY;
     loop {
         _ = tokio::time::timeout(pause, lacking.compare.notified()).await;
-        let (gaps, began) = (lacking.book.lock().gaps, Instant::now());
+        let (gaps, began) = (lacking.state.lock().gaps, Instant::now());
         pause = match compare_all(backend).await {
-            Ok((known, beyond)) => {
-                let mut book = lacking.book.lock();
-                (book.compared, book.known, book.beyond) = (Some(gaps), known, beyond);
-                if beyond.0 > 0 { PAUSE_MAX.max(began.elapsed()) } else { DAY }
+            Ok((known, untracked)) => {
+                let mut state = lacking.state.lock();
+                (state.compared, state.known, state.untracked) = (Some(gaps), known, untracked);
+                if untracked.0 > 0 { PAUSE_MAX.max(began.elapsed()) } else { DAY }
             }
             Err(failure) => {
                 tracing::error!(?failure, "the files cannot be compared with the state");
@@ -284,10 +291,10 @@ async fn compare(backend: &Arc<NodeBackend>) {
     }
 }
 
-/// Compares the disk with the state and fetches missing files. Returns the new [`Book::known`] and
-/// [`Book::beyond`].
+/// Compares the disk with the state and fetches missing files. Returns the new [`RepairState::known`] and
+/// [`RepairState::untracked`].
 async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u64)), Failure> {
-    let (mut known, mut beyond, mut after) = ((0, 0), (0, 0), None);
+    let (mut known, mut untracked, mut after) = ((0, 0), (0, 0), None);
     loop {
         let (reading, files) = (backend.clone(), backend.files.store()?.clone());
         let page = backend.files.blocking(move || {
@@ -295,26 +302,27 @@ async fn compare_all(backend: &Arc<NodeBackend>) -> Result<((u64, u64), (u64, u6
                 .query
                 .snapshot()
                 .and_then(|view| view.files_by_id(after.as_ref(), PAGE))
-                .map_err(|error| reading.unreadable(error))?;
+                .map_err(|error| reading.storage_failure(error))?;
             let absent: Vec<Id> = page.iter().map(|(id, _)| id.0).filter(|id| !files.has(id)).collect();
             Ok::<_, Failure>((page, absent, last))
         });
         let (page, absent, last) = page.await??;
         known = page.iter().fold(known, |(files, bytes), (_, size)| (files + 1, bytes + size));
-        let tries = stream::iter(absent).map(|id| async move { (id, have(backend, id, false).await) });
-        let mut tries = tries.buffer_unordered(AT_ONCE);
+        let tries =
+            stream::iter(absent).map(|id| async move { (id, ensure_local(backend, id, false).await) });
+        let mut tries = tries.buffer_unordered(FETCHES_MAX);
         while let Some((id, outcome)) = tries.next().await {
             let Err(why) = outcome else { continue };
-            let lost = matches!(why, Unfetched::Lost);
+            let lost = matches!(why, FetchError::Lost);
             // Leave half of the queue for files that are committed in the meantime.
-            let room = backend.files.lacking.book.lock().wanted.len() < WANTED_MAX / 2;
-            let noted = backend.files.lacking.book.lock().wanted.contains_key(&id);
-            if !(noted || room && backend.files.lacking.want(id, 0, false, lost)) {
-                beyond = (beyond.0 + 1, beyond.1 + u64::from(lost));
+            let room = backend.files.missing.state.lock().wanted.len() < WANTED_MAX / 2;
+            let noted = backend.files.missing.state.lock().wanted.contains_key(&id);
+            if !(noted || room && backend.files.missing.want(id, 0, false, lost)) {
+                untracked = (untracked.0 + 1, untracked.1 + u64::from(lost));
             }
         }
         if last.is_none() {
-            return Ok((known, beyond));
+            return Ok((known, untracked));
         }
         after = last;
     }

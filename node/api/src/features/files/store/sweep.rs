@@ -2,7 +2,7 @@
 //! removes abandoned uploads, and replicas of files that the state does not know.
 
 use crate::{failure::Failure, node_backend::NodeBackend};
-use okno_runtime::files::Standing;
+use okno_runtime::files::FileStatus;
 use okno_storage::files::{FOLDER, FileError, Id};
 use std::{
     io::Read,
@@ -17,11 +17,11 @@ const SWEEP_EVERY: Duration = Duration::from_secs(6 * 3_600);
 const STEP_BYTES: u64 = 1024 * 1024;
 /// The file in `blobs/` that records when the current scrub began and the last file it checked. A scrub takes
 /// weeks, so it must survive restarts.
-const PLACE: &str = "scrubbed";
-const PLACE_EVERY: Duration = Duration::from_secs(60);
-const AGAIN: Duration = Duration::from_secs(60);
+const CHECKPOINT_FILE: &str = "scrubbed";
+const CHECKPOINT_EVERY: Duration = Duration::from_secs(60);
+const RETRY_AFTER: Duration = Duration::from_secs(60);
 
-pub async fn keep(backend: &Arc<NodeBackend>) {
+pub async fn run(backend: &Arc<NodeBackend>) {
     let settings = &backend.files.settings;
     let sweeps = async {
         loop {
@@ -36,7 +36,7 @@ pub async fn keep(backend: &Arc<NodeBackend>) {
         loop {
             let pause = scrub(backend).await.unwrap_or_else(|failure| {
                 tracing::warn!(?failure, "the files were not read through");
-                AGAIN
+                RETRY_AFTER
             });
             tokio::time::sleep(pause).await;
         }
@@ -45,20 +45,20 @@ pub async fn keep(backend: &Arc<NodeBackend>) {
 }
 
 async fn sweep(backend: &Arc<NodeBackend>) -> Result<(), Failure> {
-    let shelf = &backend.files;
-    shelf.promised.lock().retain(|_, at| at.elapsed() < shelf.promised_for());
-    shelf.uploads.lock().forget_older(shelf.settings.unfinished_kept);
-    let before = ago(shelf.settings.unfinished_kept);
-    let (_, bytes) = shelf.with_store(move |files| files.sweep_partials(before)).await?;
-    shelf.figures.unfinished_bytes.store(bytes, Relaxed);
+    let blobs = &backend.files;
+    blobs.pins.lock().retain(|_, at| at.elapsed() < blobs.pin_duration());
+    blobs.uploads.lock().forget_older(blobs.settings.unfinished_kept);
+    let before = ago(blobs.settings.unfinished_kept);
+    let (_, bytes) = blobs.with_store(move |files| files.sweep_partials(before)).await?;
+    blobs.metrics.unfinished_bytes.store(bytes, Relaxed);
     let mut after = None;
     loop {
-        let page = shelf.with_store(move |files| files.list(after.as_ref(), PAGE)).await?;
+        let page = blobs.with_store(move |files| files.list(after.as_ref(), PAGE)).await?;
         let Some(last) = page.last().copied() else { return Ok(()) };
         after = Some(last);
         let reading = backend.clone();
-        let found =
-            shelf.blocking(move || page.into_iter().filter(|id| may_go(&reading, id)).collect::<Vec<Id>>());
+        let found = blobs
+            .blocking(move || page.into_iter().filter(|id| is_removable(&reading, id)).collect::<Vec<Id>>());
         for id in found.await? {
             remove(backend, id).await?;
         }
@@ -71,13 +71,13 @@ fn ago(time: Duration) -> SystemTime {
 
 /// Returns whether a replica may be removed according to this node's applied state. Returns false if that
 /// cannot be determined.
-fn may_go(backend: &NodeBackend, id: &Id) -> bool {
-    let shelf = &backend.files;
-    let old = |at| at < ago(shelf.settings.orphans_kept);
-    backend.file_standing(id).is_ok_and(|standing| {
-        let old = standing == Standing::Unknown
-            && shelf.store().is_ok_and(|files| files.written_at(id).is_ok_and(old));
-        okno_runtime::files::may_go(standing, shelf.is_promised(id), old)
+fn is_removable(backend: &NodeBackend, id: &Id) -> bool {
+    let blobs = &backend.files;
+    let old = |at| at < ago(blobs.settings.orphans_kept);
+    backend.file_status(id).is_ok_and(|status| {
+        let old = status == FileStatus::Unknown
+            && blobs.store().is_ok_and(|files| files.written_at(id).is_ok_and(old));
+        okno_runtime::files::may_delete(status, blobs.is_pinned(id), old)
     })
 }
 
@@ -85,28 +85,28 @@ fn may_go(backend: &NodeBackend, id: &Id) -> bool {
 /// content: the upload either pinned the replica before the lock was taken, or finds it gone afterwards. An
 /// upload whose pin has expired committed before the ReadIndex, or never will.
 async fn remove(backend: &Arc<NodeBackend>, id: Id) -> Result<(), Failure> {
-    let _turn = backend.files.turns.take(&id).await;
-    if backend.files.is_promised(&id) {
+    let _turn = backend.files.locks.acquire(&id).await;
+    if backend.files.is_pinned(&id) {
         return Ok(());
     }
     let caught_up = backend.cluster.read_index(Instant::now() + Duration::from_secs(5)).await;
     caught_up.map_err(|error| super::unavailable(error.to_string()))?;
     let reading = backend.clone();
-    if backend.files.with_store(move |files| Ok(may_go(&reading, &id) && files.remove(&id)?)).await? {
+    if backend.files.with_store(move |files| Ok(is_removable(&reading, &id) && files.remove(&id)?)).await? {
         tracing::info!(file = hex::encode(id), "a file that nothing names was removed");
-        backend.files.figures.removed.fetch_add(1, Relaxed);
+        backend.files.metrics.removed.fetch_add(1, Relaxed);
     }
     Ok(())
 }
 
 /// Resumes the scrub, or starts a new one if it is due. Returns the time until the next scrub.
 async fn scrub(backend: &Arc<NodeBackend>) -> Result<Duration, Failure> {
-    let shelf = &backend.files;
-    let (path, interval) = (shelf.data_dir.join(FOLDER).join(PLACE), shelf.settings.scrub_interval);
+    let blobs = &backend.files;
+    let (path, interval) = (blobs.data_dir.join(FOLDER).join(CHECKPOINT_FILE), blobs.settings.scrub_interval);
     let now = || SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs();
     let from = path.clone();
-    let place = shelf.blocking(move || std::fs::read_to_string(from).unwrap_or_default()).await?;
-    let (began, behind) = place.split_once(' ').unwrap_or_default();
+    let checkpoint = blobs.blocking(move || std::fs::read_to_string(from).unwrap_or_default()).await?;
+    let (began, behind) = checkpoint.split_once(' ').unwrap_or_default();
     let (mut began, mut after) = (began.parse().unwrap_or(0), super::known::id_of(behind).ok());
     let left =
         |began: u64| now().checked_sub(began).map(|gone| interval.saturating_sub(Duration::from_secs(gone)));
@@ -119,43 +119,43 @@ async fn scrub(backend: &Arc<NodeBackend>) -> Result<Duration, Failure> {
     // Losing the checkpoint only causes repeated work.
     let note = |behind: String| {
         let path = path.clone();
-        shelf.blocking(move || drop(std::fs::write(path, format!("{began} {behind}"))))
+        blobs.blocking(move || drop(std::fs::write(path, format!("{began} {behind}"))))
     };
     let mut noted = Instant::now();
     loop {
-        let page = shelf.with_store(move |files| files.list(after.as_ref(), PAGE)).await?;
+        let page = blobs.with_store(move |files| files.list(after.as_ref(), PAGE)).await?;
         if page.is_empty() {
             break;
         }
         for id in page {
-            match read_through(backend, id).await? {
+            match verify_replica(backend, id).await? {
                 Ok(()) | Err(FileError::Missing) => {}
-                Err(error) => shelf.found_damaged(id, &error),
+                Err(error) => blobs.found_damaged(id, &error),
             }
             after = Some(id);
-            if noted.elapsed() >= PLACE_EVERY {
+            if noted.elapsed() >= CHECKPOINT_EVERY {
                 note(hex::encode(id)).await?;
                 noted = Instant::now();
             }
         }
     }
     note(String::new()).await?;
-    shelf.figures.scrub_passes.fetch_add(1, Relaxed);
+    blobs.metrics.scrub_passes.fetch_add(1, Relaxed);
     // A scrub cannot detect missing files, so trigger a comparison with the state.
-    shelf.lacking.compare_soon();
+    blobs.missing.compare_soon();
     Ok(left(began).unwrap_or_default().max(Duration::from_secs(1)))
 }
 
 /// Reads a whole replica at the scrub rate. This verifies it, because each piece is authenticated with its
 /// position, and the end of the replica identifies the file.
-async fn read_through(backend: &NodeBackend, id: Id) -> Result<Result<(), FileError>, Failure> {
-    let shelf = &backend.files;
-    let mut reader = match shelf.with_store(move |files| Ok(files.read(&id))).await? {
+async fn verify_replica(backend: &NodeBackend, id: Id) -> Result<Result<(), FileError>, Failure> {
+    let blobs = &backend.files;
+    let mut reader = match blobs.with_store(move |files| Ok(files.read(&id))).await? {
         Ok(reader) => reader,
         Err(error) => return Ok(Err(error)),
     };
     loop {
-        let step = shelf.blocking(move || {
+        let step = blobs.blocking(move || {
             let read = std::io::copy(&mut reader.by_ref().take(STEP_BYTES), &mut std::io::sink());
             read.map(|bytes| (reader, bytes))
         });
@@ -164,8 +164,8 @@ async fn read_through(backend: &NodeBackend, id: Id) -> Result<Result<(), FileEr
             Ok(read) => read,
             Err(error) => return Ok(Err(error.into())),
         };
-        shelf.figures.scrubbed_bytes.fetch_add(bytes, Relaxed);
-        let rate = shelf.settings.scrub_rate.as_u64().max(1);
+        blobs.metrics.scrubbed_bytes.fetch_add(bytes, Relaxed);
+        let rate = blobs.settings.scrub_rate.as_u64().max(1);
         tokio::time::sleep(Duration::from_secs_f64(bytes as f64 / rate as f64)).await;
         if bytes < STEP_BYTES {
             return Ok(Ok(()));

@@ -2,19 +2,19 @@
 //! type, the file is stored under its id on this node, a quorum fetches it, and it is committed. Every step
 //! can be retried.
 
-use super::{FilesSection, Shelf, disk_failure, known::id_of, peers, shut, unavailable};
+use super::{BlobStore, FilesSection, disk_failure, intake_closed, known::id_of, peers, unavailable};
 use crate::{backend::Backend, failure::Failure, middleware::CallContext, node_backend::NodeBackend};
 use okno_domain::{
     command::Class,
     entity::{Refusal, RefusalClass},
-    file::{self, Facts, FileId, FileRef, Media, Reader, plain_name},
+    file::{self, FileId, FileInfo, FileRef, Media, Reader, plain_name},
     level,
     registry::AnyCommand,
 };
 use okno_proto::v1;
 use okno_runtime::CallResult;
 use okno_scans::{Kind, Others};
-use okno_storage::files::{FileError, Partial, Whole};
+use okno_storage::files::{CompleteFile, FileError, Partial};
 use sha2::{Digest, Sha256};
 use std::{
     collections::{BTreeMap, HashMap},
@@ -29,19 +29,19 @@ use tokio::{
 
 const PIECE_MAX: usize = 512 * 1024;
 /// The maximum number of unfinished uploads per caller. A further upload evicts the caller's oldest.
-const OF_ONE_MAX: usize = 64;
+const PER_CALLER_MAX: usize = 64;
 /// The maximum number of unfinished uploads and, separately, of outcomes cached for callers who retry.
 const UPLOADS_MAX: usize = 8_192;
-const OUTCOME_KEPT: Duration = Duration::from_secs(600);
+const OUTCOME_TTL: Duration = Duration::from_secs(600);
 /// The part of a call's deadline that is reserved for the commit.
 const COMMIT_LEAD: Duration = Duration::from_millis(300);
 
 /// The key of an upload on this disk: a digest of its caller, office and upload id.
-type Name = [u8; 32];
+type UploadKey = [u8; 32];
 
 /// A file that is on the disks of a quorum. `began` is when its replication started.
 #[derive(Clone)]
-struct Placed {
+struct Replicated {
     file: FileRef,
     holders: Vec<u64>,
     began: Instant,
@@ -51,29 +51,29 @@ struct Placed {
 enum Outcome {
     Refused(Failure),
     /// The file is stored on this node's disk, but not yet on a quorum.
-    Kept(FileRef),
-    Placed(Placed),
+    Stored(FileRef),
+    Replicated(Replicated),
 }
 
 /// The uploads that this process has seen. Uploads from before its start are known only by their partial
 /// files.
 #[derive(Default)]
 pub struct Uploads {
-    open: HashMap<Name, (String, Instant)>,
-    done: HashMap<Name, (v1::FinishUploadRequest, Outcome, Instant)>,
+    open: HashMap<UploadKey, (String, Instant)>,
+    done: HashMap<UploadKey, (v1::FinishUploadRequest, Outcome, Instant)>,
 }
 
 impl Uploads {
     pub fn forget_older(&mut self, age: Duration) {
         self.open.retain(|_, (_, at)| at.elapsed() < age);
-        self.done.retain(|_, (.., at)| at.elapsed() < OUTCOME_KEPT);
+        self.done.retain(|_, (.., at)| at.elapsed() < OUTCOME_TTL);
     }
 
     /// Registers a new upload. Returns the key of the upload that was evicted to make room, if any.
-    fn begin(&mut self, name: Name, caller: String) -> Result<Option<Name>, Failure> {
-        let own = || self.open.iter().filter(|(_, (whose, _))| *whose == caller);
+    fn begin(&mut self, name: UploadKey, caller: String) -> Result<Option<UploadKey>, Failure> {
+        let own = || self.open.iter().filter(|(_, (owner, _))| *owner == caller);
         let oldest = own().min_by_key(|(_, (_, at))| *at).map(|(name, _)| *name);
-        let dropped = oldest.filter(|_| own().count() >= OF_ONE_MAX);
+        let dropped = oldest.filter(|_| own().count() >= PER_CALLER_MAX);
         if let Some(dropped) = &dropped {
             self.open.remove(dropped);
         }
@@ -86,22 +86,22 @@ impl Uploads {
     }
 
     /// Refreshes an unfinished upload's activity time. Returns false if the upload is unknown.
-    fn goes_on(&mut self, name: &Name) -> bool {
+    fn touch(&mut self, name: &UploadKey) -> bool {
         self.open.get_mut(name).map(|(_, at)| *at = Instant::now()).is_some()
     }
 
-    fn ended(&mut self, name: Name, request: &v1::FinishUploadRequest, outcome: Outcome) {
+    fn record_outcome(&mut self, name: UploadKey, request: &v1::FinishUploadRequest, outcome: Outcome) {
         self.open.remove(&name);
         if self.done.len() >= UPLOADS_MAX {
             let oldest = self.done.iter().min_by_key(|(_, (.., at))| *at).map(|(name, _)| *name);
-            self.done.retain(|name, (.., at)| at.elapsed() < OUTCOME_KEPT && Some(*name) != oldest);
+            self.done.retain(|name, (.., at)| at.elapsed() < OUTCOME_TTL && Some(*name) != oldest);
         }
         self.done.insert(name, (request.clone(), outcome, Instant::now()));
     }
 
-    fn outcome(&self, name: &Name, request: &v1::FinishUploadRequest) -> Option<Outcome> {
-        let (asked, outcome, at) = self.done.get(name)?;
-        (asked == request && at.elapsed() < OUTCOME_KEPT).then(|| outcome.clone())
+    fn outcome(&self, name: &UploadKey, request: &v1::FinishUploadRequest) -> Option<Outcome> {
+        let (original, outcome, at) = self.done.get(name)?;
+        (original == request && at.elapsed() < OUTCOME_TTL).then(|| outcome.clone())
     }
 }
 
@@ -112,7 +112,7 @@ fn refusal(class: RefusalClass, reason: &str, texts: (String, String), facts: &[
 }
 
 /// Formats a byte count for clerks, in Russian units.
-fn amount(bytes: u64) -> String {
+fn format_size(bytes: u64) -> String {
     match bytes {
         ..1_048_576 => format!("{} КБ", bytes >> 10),
         1_048_576..10_737_418_240 => format!("{} МБ", bytes >> 20),
@@ -147,61 +147,61 @@ fn incomplete(received: u64) -> Failure {
     )
 }
 
-fn place_among(places: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Failure> {
-    let permit = places.clone().try_acquire_owned();
+fn try_permit(permits: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Failure> {
+    let permit = permits.clone().try_acquire_owned();
     permit.map_err(|_| Failure::exhausted("OVERLOADED", "too many files are being written"))
 }
 
 /// Returns whether the caller is an office server, which uploads files that it stored offline.
-fn is_carried(context: &CallContext) -> bool {
+fn is_from_office(context: &CallContext) -> bool {
     context.caller().kind == okno_infra::identity::Kind::Office
 }
 
-fn in_work() -> Failure {
+fn in_progress() -> Failure {
     Failure::not_applied("FILE_IN_WORK", Duration::from_millis(100), "the file is being checked and copied")
 }
 
-impl Shelf {
+impl BlobStore {
     /// Checks the size limit. An office server has already accepted its files under the default limit, so
     /// they pass even if this node's limit is lower.
-    fn fits_from(&self, context: &CallContext, size: u64) -> Result<(), Failure> {
-        let accepted = is_carried(context) && size <= FilesSection::default().file_bytes_max.as_u64();
-        if accepted { Ok(()) } else { self.fits(size) }
+    fn check_size_from(&self, context: &CallContext, size: u64) -> Result<(), Failure> {
+        let accepted = is_from_office(context) && size <= FilesSection::default().file_bytes_max.as_u64();
+        if accepted { Ok(()) } else { self.check_size(size) }
     }
 
-    fn fits(&self, size: u64) -> Result<(), Failure> {
-        let most = self.settings.file_bytes_max.as_u64();
-        if size <= most {
+    fn check_size(&self, size: u64) -> Result<(), Failure> {
+        let limit = self.settings.file_bytes_max.as_u64();
+        if size <= limit {
             return Ok(());
         }
         let texts = (
             format!(
                 "Файл больше допустимых {}: разделите его или отсканируйте с меньшим разрешением",
-                amount(most)
+                format_size(limit)
             ),
-            format!("the file is larger than {most} bytes (files.file_bytes_max)"),
+            format!("the file is larger than {limit} bytes (files.file_bytes_max)"),
         );
-        Err(refusal(RefusalClass::InvalidArgument, "FILE_TOO_LARGE", texts, &[("most", most.to_string())]))
+        Err(refusal(RefusalClass::InvalidArgument, "FILE_TOO_LARGE", texts, &[("most", limit.to_string())]))
     }
 
     /// Stores a complete file under its id on this node's disk, and pins it.
-    async fn name_here(&self, whole: Whole) -> Result<(), Failure> {
-        let _turn = self.turns.take(whole.id()).await;
-        self.promise(whole.id());
-        self.with_store(move |files| files.keep(whole)).await
+    async fn store_locally(&self, whole: CompleteFile) -> Result<(), Failure> {
+        let _turn = self.locks.acquire(whole.id()).await;
+        self.pin(whole.id());
+        self.with_store(move |files| files.store(whole)).await
     }
 }
 
 /// A writer that appends to a partial file, up to a size limit.
 struct Sink {
     partial: Partial,
-    most: u64,
+    limit: u64,
 }
 
 impl Write for Sink {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        if self.partial.size() + bytes.len() as u64 > self.most {
-            self.most = 0;
+        if self.partial.size() + bytes.len() as u64 > self.limit {
+            self.limit = 0;
             return Err(io::ErrorKind::FileTooLarge.into());
         }
         self.partial.append(bytes)?;
@@ -214,22 +214,27 @@ impl Write for Sink {
 }
 
 impl Backend {
-    async fn upload_of(&self, context: &CallContext, upload: &v1::Upload) -> Result<(Name, Reader), Failure> {
+    async fn upload_of(
+        &self,
+        context: &CallContext,
+        upload: &v1::Upload,
+    ) -> Result<(UploadKey, Reader), Failure> {
         if upload.id.is_empty() || upload.id.len() > 128 {
             return Err(Failure::field("upload.id", "от 1 до 128 байт", "expected 1 to 128 bytes"));
         }
         if upload.name.len() > 1_024 {
             return Err(Failure::field("upload.name", "слишком длинное имя", "expected at most 1,024 bytes"));
         }
-        self.needs_level(context, level::PAPERS).await?;
+        self.require_level(context, level::DOCUMENTS).await?;
         let reader = match self.uploader(context, &upload.office) {
             Ok(reader) => reader,
             // This node may not have applied the person's record yet.
-            Err(_) => {
-                self.read_point(context, None).await.and_then(|()| self.uploader(context, &upload.office))?
-            }
+            Err(_) => self
+                .read_barrier(context, None)
+                .await
+                .and_then(|()| self.uploader(context, &upload.office))?,
         };
-        self.files.fits_from(context, upload.size)?;
+        self.files.check_size_from(context, upload.size)?;
         let office = if let Reader::Office(office) = &reader { office.as_str() } else { "" };
         let name = Sha256::digest(format!("{}\0{office}\0{}", context.caller().principal, upload.id));
         Ok((name.into(), reader))
@@ -237,24 +242,24 @@ impl Backend {
 
     /// Checks the daily upload quota. Uploads in progress are not counted, so the quota can be exceeded by a
     /// few files.
-    async fn fits_the_day(self: &Arc<Self>, reader: &Reader, size: u64) -> Result<(), Failure> {
-        let (backend, whose) = (self.clone(), reader.clone());
-        let brought = self.files.blocking(move || backend.brought_today(&whose)).await?;
-        let (brought, most) = (
-            brought.map_err(|error| self.unreadable(error))?,
+    async fn check_daily_quota(self: &Arc<Self>, reader: &Reader, size: u64) -> Result<(), Failure> {
+        let (backend, owner) = (self.clone(), reader.clone());
+        let uploaded = self.files.blocking(move || backend.uploaded_today(&owner)).await?;
+        let (uploaded, limit) = (
+            uploaded.map_err(|error| self.storage_failure(error))?,
             self.files.settings.office_day_bytes_max.as_u64(),
         );
-        if brought.saturating_add(size) <= most {
+        if uploaded.saturating_add(size) <= limit {
             return Ok(());
         }
         let texts = (
             format!(
                 "За день можно загрузить {}, этот файл уже не помещается: обратитесь к администратору",
-                amount(most)
+                format_size(limit)
             ),
-            format!("{brought} of {most} bytes were uploaded today (files.office_day_bytes_max)"),
+            format!("{uploaded} of {limit} bytes were uploaded today (files.office_day_bytes_max)"),
         );
-        let facts = [("brought", brought.to_string()), ("most", most.to_string())];
+        let facts = [("brought", uploaded.to_string()), ("most", limit.to_string())];
         Err(refusal(RefusalClass::FailedPrecondition, "FILES_DAY_FULL", texts, &facts))
     }
 
@@ -265,7 +270,7 @@ impl Backend {
         piece: v1::UploadPieceRequest,
     ) -> Result<u64, Failure> {
         let v1::UploadPieceRequest { upload, offset, data } = piece;
-        let (upload, shelf) = (upload.unwrap_or_default(), &self.files);
+        let (upload, blobs) = (upload.unwrap_or_default(), &self.files);
         let (name, reader) = self.upload_of(context, &upload).await?;
         let end = offset.saturating_add(data.len() as u64);
         if data.len() > PIECE_MAX || (upload.size > 0 && end > upload.size) {
@@ -275,30 +280,31 @@ impl Backend {
                 "expected at most 512 KiB, and nothing beyond the file's size",
             ));
         }
-        shelf.fits_from(context, end)?;
-        let permit = place_among(&shelf.writes)?;
-        let turn =
-            timeout_at(context.deadline.into(), shelf.turns.take(&name)).await.map_err(|_| in_work())?;
-        let known = shelf.uploads.lock().goes_on(&name);
+        blobs.check_size_from(context, end)?;
+        let permit = try_permit(&blobs.writes)?;
+        let guard = timeout_at(context.deadline.into(), blobs.locks.acquire(&name))
+            .await
+            .map_err(|_| in_progress())?;
+        let known = blobs.uploads.lock().touch(&name);
         if !known {
-            let begun = shelf.with_store(move |files| Ok(files.has_partial(&name))).await?;
+            let begun = blobs.with_store(move |files| Ok(files.has_partial(&name))).await?;
             if !begun {
-                shelf.room(true)?;
-                shelf.intake.refuses(Class::New).map_or(Ok(()), |cause| Err(shut(cause)))?;
-                self.fits_the_day(&reader, upload.size.max(end)).await?;
+                blobs.check_space(true)?;
+                blobs.intake.refuses(Class::New).map_or(Ok(()), |cause| Err(intake_closed(cause)))?;
+                self.check_daily_quota(&reader, upload.size.max(end)).await?;
                 if offset > 0 || data.is_empty() {
                     return Ok(0);
                 }
             }
-            let dropped = shelf.uploads.lock().begin(name, context.caller().principal.to_string())?;
+            let dropped = blobs.uploads.lock().begin(name, context.caller().principal.to_string())?;
             if let Some(dropped) = dropped {
-                shelf.with_store(move |files| files.forget_partial(&dropped)).await?;
+                blobs.with_store(move |files| files.forget_partial(&dropped)).await?;
             }
         }
-        shelf.room(false)?;
-        let written = shelf.with_store(move |files| {
+        blobs.check_space(false)?;
+        let written = blobs.with_store(move |files| {
             // The lock and the permit are held until the write ends, even if the caller has disconnected.
-            let _held = (turn, permit);
+            let _held = (guard, permit);
             let mut partial = files.partial(&name)?;
             if upload.size > 0 && partial.size() > upload.size {
                 // The upload id was used for a different file before.
@@ -325,54 +331,56 @@ impl Backend {
         if upload.size == 0 {
             return Err(scan_failure(okno_scans::Refusal::Empty.into()));
         }
-        let (backend, whose, carried) = (self.clone(), reader.clone(), is_carried(context));
-        let caller: Name = Sha256::digest(context.caller().principal.as_bytes()).into();
-        let placing = async {
-            let turn = self.files.turns.take(&name).await;
-            let permit = place_among(&self.files.finishes)?;
+        let (backend, owner, from_office) = (self.clone(), reader.clone(), is_from_office(context));
+        let caller: UploadKey = Sha256::digest(context.caller().principal.as_bytes()).into();
+        let replicating = async {
+            let guard = self.files.locks.acquire(&name).await;
+            let permit = try_permit(&self.files.finishes)?;
             let work = async move {
-                let _held = (turn, permit);
-                backend.place_upload(name, (&caller, carried), &whose, &request).await
+                let _held = (guard, permit);
+                backend.replicate_upload(name, (&caller, from_office), &owner, &request).await
             };
             self.files.detached(work).await
         };
         let until = context.deadline.checked_sub(COMMIT_LEAD).unwrap_or(context.deadline);
-        let placed = timeout_at(until.into(), placing).await.map_err(|_| in_work())??;
-        let index = self.commit_file(context, &placed, reader).await?;
-        self.files.figures.uploaded.fetch_add(1, Relaxed);
-        self.files.figures.uploaded_bytes.fetch_add(placed.file.size, Relaxed);
-        Ok((placed.file, index))
+        let replicated = timeout_at(until.into(), replicating).await.map_err(|_| in_progress())??;
+        let index = self.commit_file(context, &replicated, reader).await?;
+        self.files.metrics.uploaded.fetch_add(1, Relaxed);
+        self.files.metrics.uploaded_bytes.fetch_add(replicated.file.size, Relaxed);
+        Ok((replicated.file, index))
     }
 
     /// Checks an upload and replicates it to a quorum, resuming where an earlier call stopped. The caller
     /// must hold the upload's lock.
-    async fn place_upload(
+    async fn replicate_upload(
         self: &Arc<Self>,
-        name: Name,
-        (caller, carried): (&Name, bool),
+        name: UploadKey,
+        (caller, from_office): (&UploadKey, bool),
         reader: &Reader,
         request: &v1::FinishUploadRequest,
-    ) -> Result<Placed, Failure> {
-        let shelf = &self.files;
-        let note = |outcome| shelf.uploads.lock().ended(name, request, outcome);
-        let before = shelf.uploads.lock().outcome(&name, request);
+    ) -> Result<Replicated, Failure> {
+        let blobs = &self.files;
+        let note = |outcome| blobs.uploads.lock().record_outcome(name, request, outcome);
+        let before = blobs.uploads.lock().outcome(&name, request);
         let file = match before {
             Some(Outcome::Refused(failure)) => return Err(failure),
-            Some(Outcome::Placed(placed)) if placed.began.elapsed() < shelf.promised_for() / 4 => {
-                return Ok(placed);
+            Some(Outcome::Replicated(replicated))
+                if replicated.began.elapsed() < blobs.pin_duration() / 4 =>
+            {
+                return Ok(replicated);
             }
-            Some(Outcome::Kept(file) | Outcome::Placed(Placed { file, .. })) => file,
+            Some(Outcome::Stored(file) | Outcome::Replicated(Replicated { file, .. })) => file,
             None => {
                 let whole = self.whole_upload(name, reader, request).await?;
                 let recognised = {
                     // One file per caller at a time, so that slow files delay only their sender.
-                    let _one_of_each = shelf.turns.take(caller).await;
-                    self.recognise(&whole, request, carried).await
+                    let _one_of_each = blobs.locks.acquire(caller).await;
+                    self.recognise(&whole, request, from_office).await
                 };
                 match recognised {
-                    Ok(file) => shelf.name_here(whole).await.map(|()| file)?,
+                    Ok(file) => blobs.store_locally(whole).await.map(|()| file)?,
                     Err(failure @ Failure::Refused(_)) => {
-                        shelf.with_store(move |files| files.forget_partial(&name)).await?;
+                        blobs.with_store(move |files| files.forget_partial(&name)).await?;
                         note(Outcome::Refused(failure.clone()));
                         return Err(failure);
                     }
@@ -380,21 +388,21 @@ impl Backend {
                 }
             }
         };
-        note(Outcome::Kept(file.clone()));
-        let placed = self.place(file).await?;
-        note(Outcome::Placed(placed.clone()));
-        Ok(placed)
+        note(Outcome::Stored(file.clone()));
+        let replicated = self.replicate(file).await?;
+        note(Outcome::Replicated(replicated.clone()));
+        Ok(replicated)
     }
 
     async fn whole_upload(
         self: &Arc<Self>,
-        name: Name,
+        name: UploadKey,
         reader: &Reader,
         request: &v1::FinishUploadRequest,
-    ) -> Result<Whole, Failure> {
+    ) -> Result<CompleteFile, Failure> {
         let size = request.upload.as_ref().map_or(0, |upload| upload.size);
-        self.files.room(false)?;
-        self.fits_the_day(reader, size).await?;
+        self.files.check_space(false)?;
+        self.check_daily_quota(reader, size).await?;
         let whole = self.files.with_store(move |files| {
             if !files.has_partial(&name) {
                 return Ok(Err(0));
@@ -413,9 +421,9 @@ impl Backend {
 
     async fn recognise(
         &self,
-        whole: &Whole,
+        whole: &CompleteFile,
         request: &v1::FinishUploadRequest,
-        carried: bool,
+        from_office: bool,
     ) -> Result<FileRef, Failure> {
         let id = FileId(*whole.id());
         if !request.sha256.is_empty() && id_of(&request.sha256).ok() != Some(id.0) {
@@ -430,19 +438,22 @@ impl Backend {
                 &[("found", id.to_string())],
             ));
         }
-        let shelf = &self.files;
+        let blobs = &self.files;
         let name = request.upload.as_ref().map(|upload| upload.name.clone()).unwrap_or_default();
         // An office server is trusted with its office's history, and therefore with the sheets that it has
         // printed.
-        if carried && name == crate::offline::SHEET_NAME {
+        if from_office && name == crate::offline::SHEET_NAME {
             return Ok(FileRef { id, size: whole.size(), media: Media::Html, pages: 0, name });
         }
-        let others = if shelf.settings.other_kinds || carried { Others::Taken } else { Others::Refused };
-        let (worker, plain, told) = (shelf.worker.clone(), whole.read().map_err(disk_failure)?, name.clone());
+        let others = if blobs.settings.other_kinds || from_office { Others::Taken } else { Others::Refused };
+        let (worker, plain, file_name) =
+            (blobs.worker.clone(), whole.read().map_err(disk_failure)?, name.clone());
         // Wait here, so that waiting does not occupy a thread.
-        let _place = shelf.recognising.acquire().await.map_err(|_| super::ended())?;
-        let found =
-            shelf.blocking(move || worker.recognise(&told, others, plain)).await?.map_err(scan_failure)?;
+        let _place = blobs.recognising.acquire().await.map_err(|_| super::task_aborted())?;
+        let found = blobs
+            .blocking(move || worker.recognise(&file_name, others, plain))
+            .await?
+            .map_err(scan_failure)?;
         let media = match found.kind {
             Kind::Pdf => Media::Pdf,
             Kind::Jpeg => Media::Jpeg,
@@ -457,35 +468,35 @@ impl Backend {
 
     /// Replicates a file from this node's disk to a quorum. An office server notes it for later upload
     /// instead. Call it on the file threads.
-    async fn place(self: &Arc<Self>, file: FileRef) -> Result<Placed, Failure> {
+    async fn replicate(self: &Arc<Self>, file: FileRef) -> Result<Replicated, Failure> {
         let (id, began) = (file.id.0, Instant::now());
         {
-            let _turn = self.files.turns.take(&id).await;
-            self.files.promise(&id);
+            let _turn = self.files.locks.acquire(&id).await;
+            self.files.pin(&id);
             if !self.files.with_store(move |files| Ok(files.has(&id))).await? {
                 return Err(incomplete(0));
             }
-            if let Some(papers) = &self.files.papers {
-                self.files.note(papers, &file, self.platform.now_ms()).await?;
-                return Ok(Placed { holders: Vec::new(), file, began });
+            if let Some(notes) = &self.files.notes {
+                self.files.note(notes, &file, self.platform.now_ms()).await?;
+                return Ok(Replicated { holders: Vec::new(), file, began });
             }
         }
         let node = NodeBackend::of(self).ok_or_else(super::known::not_here)?;
-        Ok(Placed { holders: peers::place(&node, id, file.size).await?, file, began })
+        Ok(Replicated { holders: peers::replicate(&node, id, file.size).await?, file, began })
     }
 
     async fn commit_file(
         &self,
         context: &CallContext,
-        placed: &Placed,
+        replicated: &Replicated,
         reader: Reader,
     ) -> Result<u64, Failure> {
-        let FileRef { id, size, media, pages, .. } = placed.file;
-        let until = context.deadline.min(placed.began + self.files.promised_for() / 2);
-        let within = until.checked_duration_since(Instant::now()).ok_or_else(in_work)?;
-        let facts = Facts { size, media, pages, holders: placed.holders.clone() };
+        let FileRef { id, size, media, pages, .. } = replicated.file;
+        let until = context.deadline.min(replicated.began + self.files.pin_duration() / 2);
+        let within = until.checked_duration_since(Instant::now()).ok_or_else(in_progress)?;
+        let facts = FileInfo { size, media, pages, holders: replicated.holders.clone() };
         let command = AnyCommand::File(file::Command::Stored { facts, reader });
-        match self.own_command(id.entity(), command, "", within).await {
+        match self.internal_command(id.entity(), command, "", within).await {
             CallResult::Done { index, .. } => Ok(index),
             CallResult::Refused(refusal) => Err(Failure::Refused(refusal)),
             CallResult::NotApplied { reason, retry_after_ms } => {
@@ -498,7 +509,7 @@ impl Backend {
     /// Stores a file that the node has generated for an office. The file is on a quorum and committed when
     /// this returns. Access must have been checked already. If `office` is empty, the file belongs to the
     /// calling portal or connector.
-    pub async fn keep_file(
+    pub async fn store_file(
         self: &Arc<Self>,
         context: &CallContext,
         office: &str,
@@ -509,12 +520,12 @@ impl Backend {
         let write = move |to: &mut dyn Write| {
             to.write_all(bytes.as_ref()).map_err(|error| disk_failure(error.into()))
         };
-        self.keep_file_from(context, office, name, media, 0, write).await
+        self.store_file_from(context, office, name, media, 0, write).await
     }
 
-    /// Stores a generated file like [`Self::keep_file`], but streams its content from `write`, which runs on
+    /// Stores a generated file like [`Self::store_file`], but streams its content from `write`, which runs on
     /// a thread that may block.
-    pub async fn keep_file_from(
+    pub async fn store_file_from(
         self: &Arc<Self>,
         context: &CallContext,
         office: &str,
@@ -523,31 +534,32 @@ impl Backend {
         pages: u32,
         write: impl FnOnce(&mut dyn Write) -> Result<(), Failure> + Send + 'static,
     ) -> Result<FileRef, Failure> {
-        self.needs_level(context, level::PAPERS).await?;
+        self.require_level(context, level::DOCUMENTS).await?;
         let reader =
             if office.is_empty() { self.uploader(context, "")? } else { Reader::Office(office.to_owned()) };
-        self.files.room(false)?;
-        let (backend, name, permit) = (self.clone(), plain_name(name), place_among(&self.files.making)?);
+        self.files.check_space(false)?;
+        let (backend, name, permit) = (self.clone(), plain_name(name), try_permit(&self.files.generating)?);
         let work = async move {
-            let (_permit, shelf) = (permit, backend.files.clone());
+            let (_permit, blobs) = (permit, backend.files.clone());
             let made = backend.files.blocking(move || {
-                let (files, draft): (_, Name) = (shelf.store()?, rand::random());
+                let (files, draft): (_, UploadKey) = (blobs.store()?, rand::random());
                 let partial = files.partial(&draft).map_err(disk_failure)?;
-                let mut sink = Sink { partial, most: shelf.settings.file_bytes_max.as_u64() };
+                let mut sink = Sink { partial, limit: blobs.settings.file_bytes_max.as_u64() };
                 let written = write(&mut sink);
-                let written = if sink.most == 0 { shelf.fits(u64::MAX) } else { written };
+                let written = if sink.limit == 0 { blobs.check_size(u64::MAX) } else { written };
                 let whole = written.and_then(|()| sink.partial.finish().map_err(disk_failure));
                 whole.inspect_err(|_| drop(files.forget_partial(&draft)))
             });
             let whole = made.await??;
             let file = FileRef { id: FileId(*whole.id()), size: whole.size(), media, pages, name };
-            backend.files.name_here(whole).await?;
-            backend.place(file).await
+            backend.files.store_locally(whole).await?;
+            backend.replicate(file).await
         };
-        let placed =
-            timeout_at(context.deadline.into(), self.files.detached(work)).await.map_err(|_| in_work())??;
-        match self.commit_file(context, &placed, reader).await {
-            Ok(_) => Ok(placed.file),
+        let replicated = timeout_at(context.deadline.into(), self.files.detached(work))
+            .await
+            .map_err(|_| in_progress())??;
+        match self.commit_file(context, &replicated, reader).await {
+            Ok(_) => Ok(replicated.file),
             // The caller's own command has not started, so a retry is safe. An unreferenced file expires by
             // itself.
             Err(Failure::Unknown { reason }) => Err(unavailable(reason)),

@@ -15,9 +15,9 @@ const COLUMNS_MAX: usize = 16;
 /// screens hide every second one.
 const LABELS_MAX: usize = 12;
 /// The top margin of a time series, followed by the heights of its plot and its axis labels, in pixels.
-const ABOVE: f64 = 22.0;
+const MARGIN_TOP: f64 = 22.0;
 const HEIGHT: f64 = 200.0;
-const BELOW: f64 = 26.0;
+const MARGIN_BOTTOM: f64 = 26.0;
 /// The height of a heat map row in pixels, followed by the percentage of the width taken by the day names.
 const ROW: usize = 34;
 const NAMES: f64 = 7.0;
@@ -28,26 +28,26 @@ const SHADES: u8 = 5;
 #[derive(Debug, Clone, Default, PartialEq)]
 pub struct Value {
     pub number: f64,
-    pub shown: String,
+    pub text: String,
 }
 
 /// A data point of a chart, corresponding to one row of a report.
 #[derive(Debug, Clone, Default)]
-pub struct Mark {
+pub struct Point {
     pub label: String,
     /// The short label used on an axis.
     pub short: String,
     /// The value of each series, or `None` where nothing was measured.
     pub values: Vec<Option<Value>>,
     /// The URL that a click opens.
-    pub opens: Option<String>,
+    pub url: Option<String>,
 }
 
 /// A target line that values should stay below.
 #[derive(Debug, Clone)]
 pub struct Norm {
     pub number: f64,
-    pub words: String,
+    pub label: String,
 }
 
 /// The data from which every type of chart is drawn.
@@ -57,7 +57,7 @@ pub struct Chart {
     pub title: String,
     /// The names of the series, at most [`SERIES_MAX`].
     pub series: Vec<String>,
-    pub marks: Vec<Mark>,
+    pub points: Vec<Point>,
     pub norm: Option<Norm>,
     /// A note displayed below the chart, or empty.
     pub remark: String,
@@ -93,7 +93,7 @@ pub fn grouped(number: u64) -> String {
 
 impl Chart {
     fn top(&self) -> f64 {
-        let values = self.marks.iter().flat_map(|mark| mark.values.iter().flatten());
+        let values = self.points.iter().flat_map(|point| point.values.iter().flatten());
         let top = values.map(|value| value.number).chain(self.norm.iter().map(|norm| norm.number));
         // Scale to at least 1, so that a value displayed as zero does not get a long bar.
         top.fold(1.0, f64::max)
@@ -104,17 +104,17 @@ impl Chart {
     }
 
     /// Returns a data point's tooltip text.
-    fn tip(&self, mark: &Mark) -> String {
-        let values = self.series.iter().zip(&mark.values);
-        let told = values.filter_map(|(name, value)| Some(format!("\n{name}: {}", value.as_ref()?.shown)));
-        std::iter::once(mark.label.clone()).chain(told).collect()
+    fn tooltip(&self, point: &Point) -> String {
+        let values = self.series.iter().zip(&point.values);
+        let entries = values.filter_map(|(name, value)| Some(format!("\n{name}: {}", value.as_ref()?.text)));
+        std::iter::once(point.label.clone()).chain(entries).collect()
     }
 
     fn figure(&self, class: &str, keys: Markup, drawing: Markup) -> Markup {
         html! {
             figure class=(format!("drawn {class}")) {
                 figcaption { (self.title) }
-                p.legend { (keys) @if let Some(norm) = &self.norm { span { i.norm {} (norm.words) } } }
+                p.legend { (keys) @if let Some(norm) = &self.norm { span { i.norm {} (norm.label) } } }
                 (drawing)
                 @if !self.remark.is_empty() { p { small { (self.remark) } } }
             }
@@ -127,19 +127,19 @@ impl Chart {
         } }
     }
 
-    fn lying(&self, bar: impl Fn(&Mark) -> Markup) -> Markup {
-        html! { ul { @for mark in &self.marks { li {
+    fn horizontal(&self, bar: impl Fn(&Point) -> Markup) -> Markup {
+        html! { ul { @for mark in &self.points { li {
             @let row = html! { span.name { (mark.label) } span.bars { (bar(mark)) } };
-            @if let Some(opens) = &mark.opens { a href=(opens) { (row) } } @else { div { (row) } }
+            @if let Some(opens) = &mark.url { a href=(opens) { (row) } } @else { div { (row) } }
         } } } }
     }
 
     /// Renders horizontal bars, which leave room for long names.
     pub fn bars(&self) -> Markup {
         let top = self.top();
-        let bar = |mark: &Mark| {
-            html! { @for (place, (name, value)) in self.series.iter().zip(&mark.values).enumerate() {
-                @let shown = value.as_ref().map_or("—", |value| &value.shown);
+        let bar = |point: &Point| {
+            html! { @for (place, (name, value)) in self.series.iter().zip(&point.values).enumerate() {
+                @let shown = value.as_ref().map_or("—", |value| &value.text);
                 svg aria-hidden="true" height="16" {
                     @if let Some(value) = value {
                         rect class=(format!("s{place}")) width=(percent(value.number / top)) height="16" rx="3" {}
@@ -154,15 +154,15 @@ impl Chart {
                 span.unseen { " " (name) ": " (shown) }
             } }
         };
-        self.figure("lying", self.keys(), self.lying(bar))
+        self.figure("lying", self.keys(), self.horizontal(bar))
     }
 
     /// Renders actual values against a plan: the second series as a bar inside the outline of the first. `of`
     /// is the word between the two values.
     pub fn against_plan(&self, of: &str) -> Markup {
         let top = self.top();
-        let bar = |mark: &Mark| {
-            let value = |place: usize| mark.values.get(place).and_then(Option::as_ref);
+        let bar = |point: &Point| {
+            let value = |place: usize| point.values.get(place).and_then(Option::as_ref);
             let (plan, fact) = (value(0), value(1));
             let reached = plan.zip(fact).is_some_and(|(plan, fact)| fact.number >= plan.number);
             html! {
@@ -170,45 +170,45 @@ impl Chart {
                     @if let Some(plan) = plan { rect.plan width=(percent(plan.number / top)) height="24" rx="3" {} }
                     @if let Some(fact) = fact { rect.s0.reached[reached] y="6" width=(percent(fact.number / top)) height="12" rx="2" {} }
                 }
-                b { " " (fact.map_or("—", |fact| &fact.shown)) @if let Some(plan) = plan { " " small { (of) " " (plan.shown) } } }
+                b { " " (fact.map_or("—", |fact| &fact.text)) @if let Some(plan) = plan { " " small { (of) " " (plan.text) } } }
             }
         };
         let keys = html! { @for (class, name) in ["plan", "s0"].iter().zip(&self.series) { span { i class=(class) {} (name) } } };
-        self.figure("lying planned", keys, self.lying(bar))
+        self.figure("lying planned", keys, self.horizontal(bar))
     }
 
     /// Renders a time series: as columns if there are few points, and as lines otherwise.
-    pub fn course(&self) -> Markup {
+    pub fn time_series(&self) -> Markup {
         let ticks = ticks(self.top());
         let top = ticks.last().copied().unwrap_or(1.0);
-        let y = |number: f64| (ABOVE + HEIGHT * (1.0 - number / top)).round();
-        let count = self.marks.len();
+        let y = |number: f64| (MARGIN_TOP + HEIGHT * (1.0 - number / top)).round();
+        let count = self.points.len();
         let step = 1.0 / count.max(1) as f64;
         let left = |place: usize| place as f64 * step;
         let each = count.div_ceil(LABELS_MAX).max(1);
-        let standing = count <= COLUMNS_MAX;
+        let as_columns = count <= COLUMNS_MAX;
         // Cap the width, so that a chart with few columns does not get very wide ones.
         let thick = (step * 0.72 / self.series.len().max(1) as f64).min(0.09);
         let inset = (step - thick * self.series.len() as f64) / 2.0;
-        let drawing = html! { svg aria-hidden="true" height=(ABOVE + HEIGHT + BELOW) {
+        let drawing = html! { svg aria-hidden="true" height=(MARGIN_TOP + HEIGHT + MARGIN_BOTTOM) {
             @for tick in &ticks {
                 line.grid x2="100%" y1=(y(*tick)) y2=(y(*tick)) {}
                 text.tick x="-8" y=(y(*tick) + 4.0) { (grouped(*tick as u64)) }
             }
-            @if !standing { (self.lines(y)) }
-            @for (place, mark) in self.marks.iter().enumerate() {
+            @if !as_columns { (self.lines(y)) }
+            @for (place, mark) in self.points.iter().enumerate() {
                 @if place % each == 0 {
-                    text.under.spare[count > 6 && (place / each) % 2 == 1] x=(percent(left(place) + step / 2.0)) y=(ABOVE + HEIGHT + 18.0) { (mark.short) }
+                    text.under.spare[count > 6 && (place / each) % 2 == 1] x=(percent(left(place) + step / 2.0)) y=(MARGIN_TOP + HEIGHT + 18.0) { (mark.short) }
                 }
                 @let drawn = html! {
-                    title { (self.tip(mark)) }
-                    rect.reach x=(percent(left(place))) width=(percent(step)) height=(ABOVE + HEIGHT) {}
-                    @for (series, value) in mark.values.iter().enumerate().filter(|_| standing) {
+                    title { (self.tooltip(mark)) }
+                    rect.reach x=(percent(left(place))) width=(percent(step)) height=(MARGIN_TOP + HEIGHT) {}
+                    @for (series, value) in mark.values.iter().enumerate().filter(|_| as_columns) {
                         @if let Some(value) = value {
                             @let x = left(place) + inset + thick * series as f64;
                             rect class=(format!("s{series}")) x=(percent(x)) width=(percent(thick * 0.92)) y=(y(value.number)) height=(y(0.0) - y(value.number)) rx="2" {}
                             @if value.number > 0.0 && count * self.series.len() <= 24 {
-                                text.over.spare[count * self.series.len() > 8] x=(percent(x + thick * 0.46)) y=(y(value.number) - 5.0) { (value.shown) }
+                                text.over.spare[count * self.series.len() > 8] x=(percent(x + thick * 0.46)) y=(y(value.number) - 5.0) { (value.text) }
                             }
                         }
                     }
@@ -225,8 +225,8 @@ impl Chart {
     fn lines(&self, y: impl Fn(f64) -> f64) -> Markup {
         let path = |series: usize| {
             let (mut path, mut down) = (String::new(), false);
-            for (place, mark) in self.marks.iter().enumerate() {
-                let value = mark.values.get(series).and_then(Option::as_ref);
+            for (place, point) in self.points.iter().enumerate() {
+                let value = point.values.get(series).and_then(Option::as_ref);
                 if let Some(value) = value {
                     let (x, y) = (2 * place + 1, y(value.number));
                     // The zero-length segment makes a value between two gaps appear as a dot.
@@ -236,8 +236,8 @@ impl Chart {
             }
             path
         };
-        let whole = format!("0 0 {} {}", 2 * self.marks.len(), ABOVE + HEIGHT);
-        html! { svg width="100%" height=(ABOVE + HEIGHT) viewBox=(whole) preserveAspectRatio="none" {
+        let whole = format!("0 0 {} {}", 2 * self.points.len(), MARGIN_TOP + HEIGHT);
+        html! { svg width="100%" height=(MARGIN_TOP + HEIGHT) viewBox=(whole) preserveAspectRatio="none" {
             @for series in (0..self.series.len()).rev() { path class=(format!("s{series}")) d=(path(series)) {} }
         } }
     }
@@ -252,17 +252,17 @@ impl Chart {
             @for (column, words) in across.iter().enumerate() {
                 text.under.spare[across.len() > 14 && column % 2 == 1] x=(x(column, 0.5)) y="16" { (words) }
             }
-            @for (row, (name, marks)) in down.iter().zip(self.marks.chunks(across.len().max(1))).enumerate() {
+            @for (row, (name, marks)) in down.iter().zip(self.points.chunks(across.len().max(1))).enumerate() {
                 @let y = ROW * (row + 1) - 10;
                 text.side y=(y + 21) { (name) }
                 @for (column, mark) in marks.iter().enumerate() {
                     @let value = mark.values.first().and_then(Option::as_ref).filter(|value| value.number > 0.0);
                     @let shade = value.map_or(0.0, |value| (value.number / top * f64::from(SHADES)).ceil());
                     (linked(mark, html! {
-                        @if value.is_some() { title { (self.tip(mark)) } }
+                        @if value.is_some() { title { (self.tooltip(mark)) } }
                         rect class=(format!("h{shade}")) x=(x(column, 0.0)) y=(y) width=(percent(width)) height=(ROW) rx="5" {}
                         @if let Some(value) = value {
-                            text.spare[value.shown.len() * across.len() > 36] x=(x(column, 0.5)) y=(y + 21) { (value.shown) }
+                            text.spare[value.text.len() * across.len() > 36] x=(x(column, 0.5)) y=(y + 21) { (value.text) }
                         }
                     }))
                 }
@@ -273,8 +273,8 @@ impl Chart {
     }
 }
 
-fn linked(mark: &Mark, drawn: Markup) -> Markup {
-    html! { @if let Some(opens) = &mark.opens { a href=(opens) tabindex="-1" { (drawn) } } @else { g { (drawn) } } }
+fn linked(point: &Point, drawn: Markup) -> Markup {
+    html! { @if let Some(opens) = &point.url { a href=(opens) tabindex="-1" { (drawn) } } @else { g { (drawn) } } }
 }
 
 #[cfg(test)]
@@ -282,14 +282,14 @@ mod tests {
     use super::*;
 
     fn chart(numbers: &[Option<f64>]) -> Chart {
-        let mark = |number: &Option<f64>| Mark {
+        let point = |number: &Option<f64>| Point {
             label: "<b>".into(),
-            values: vec![number.map(|number| Value { number, shown: number.to_string() })],
-            ..Mark::default()
+            values: vec![number.map(|number| Value { number, text: number.to_string() })],
+            ..Point::default()
         };
         Chart {
             series: vec!["Принято".into()],
-            marks: numbers.iter().map(mark).collect(),
+            points: numbers.iter().map(point).collect(),
             ..Chart::default()
         }
     }
@@ -314,7 +314,7 @@ mod tests {
     fn a_line_has_a_gap_where_nothing_was_measured() {
         let mut numbers = vec![Some(2.0); 20];
         numbers[2] = None;
-        let drawn = chart(&numbers).course().into_string();
+        let drawn = chart(&numbers).time_series().into_string();
         assert!(drawn.contains("M1 22h0L3 22M7 22h0L9 22"), "{drawn}");
     }
 }

@@ -2,11 +2,10 @@
 //! otherwise. Values of different units never share an axis.
 
 use super::{
-    chart::{Chart, Mark, Norm, SERIES_MAX, Value},
-    number,
+    chart::{Chart, Norm, Point, SERIES_MAX, Value},
+    column_title, number,
     params::{PERIODS, days_of, key_of},
-    titled,
-    view::{Figures, value},
+    view::{ReportView, value},
 };
 use crate::ui::Language;
 use jiff::ToSpan;
@@ -15,9 +14,9 @@ use okno_client::v1::{self, ReportUnit};
 use std::collections::BTreeMap;
 
 /// The maximum number of bars in a chart. The table shows the remaining rows.
-const BARS: usize = 12;
+const BARS_MAX: usize = 12;
 /// The maximum number of charts on a page.
-const CHARTS: usize = 3;
+const CHARTS_MAX: usize = 3;
 /// The range of hours that an hourly chart always covers.
 const HOURS: (u8, u8) = (9, 17);
 
@@ -34,92 +33,94 @@ fn weekdays(l: Language) -> Vec<&'static str> {
     l.t("Пн Вт Ср Чт Пт Сб Вс", "Mo Tu We Th Fr Sa Su").split(' ').collect()
 }
 
-pub fn charts(figures: &Figures<'_>) -> Markup {
+pub fn charts(figures: &ReportView<'_>) -> Markup {
     let columns = &figures.report.columns;
     let mut by_unit: Vec<Vec<usize>> = Vec::new();
-    for place in figures.charted().into_iter().filter(|_| !figures.wish.by.is_empty()) {
+    for index in figures.charted().into_iter().filter(|_| !figures.params.by.is_empty()) {
         let fits = |others: &&mut Vec<usize>| {
-            columns[others[0]].unit == columns[place].unit && others.len() < SERIES_MAX
+            columns[others[0]].unit == columns[index].unit && others.len() < SERIES_MAX
         };
         match by_unit.iter_mut().find(fits) {
-            Some(others) => others.push(place),
-            None => by_unit.push(vec![place]),
+            Some(others) => others.push(index),
+            None => by_unit.push(vec![index]),
         }
     }
-    html! { div.drawings { @for places in by_unit.into_iter().take(CHARTS) { (Drawing { figures, l: figures.page.signed.l, places }.markup()) } } }
+    html! { div.drawings { @for places in by_unit.into_iter().take(CHARTS_MAX) { (ChartBuilder { view: figures, l: figures.page.signed.l, indexes: places }.markup()) } } }
 }
 
 /// A builder for one chart, which shows report columns of the same unit.
-struct Drawing<'a> {
-    figures: &'a Figures<'a>,
+struct ChartBuilder<'a> {
+    view: &'a ReportView<'a>,
     l: Language,
     /// The indexes of the charted columns. It is never empty.
-    places: Vec<usize>,
+    indexes: Vec<usize>,
 }
 
-impl Drawing<'_> {
+impl ChartBuilder<'_> {
     fn columns(&self) -> impl Iterator<Item = &v1::ReportColumn> {
-        self.places.iter().map(|place| &self.figures.report.columns[*place])
+        self.indexes.iter().map(|index| &self.view.report.columns[*index])
     }
 
     fn markup(mut self) -> Markup {
-        let (figures, l) = (self.figures, self.l);
-        let by: Vec<&str> = figures.wish.by.iter().map(String::as_str).collect();
+        let (view, l) = (self.view, self.l);
+        let by: Vec<&str> = view.params.by.iter().map(String::as_str).collect();
         let plan = self.columns().position(|column| column.code == "plan");
         match (by.as_slice(), plan) {
-            ([time], _) if is_time(time) && figures.found.rows.len() > BARS => self.course(time).course(),
-            (_, Some(plan)) if self.places.len() == 2 => {
-                self.places.swap(0, plan);
+            ([time], _) if is_time(time) && view.found.rows.len() > BARS_MAX => {
+                self.time_series(time).time_series()
+            }
+            (_, Some(plan)) if self.indexes.len() == 2 => {
+                self.indexes.swap(0, plan);
                 self.bars().against_plan(l.t("из", "of"))
             }
             (["weekday", "hour"] | ["hour", "weekday"], _) => {
-                self.places.truncate(1);
+                self.indexes.truncate(1);
                 self.week(by[0] == "hour")
             }
-            ([time], _) if is_time(time) => self.course(time).course(),
+            ([time], _) if is_time(time) => self.time_series(time).time_series(),
             _ => self.bars().bars(),
         }
     }
 
-    fn chart(&self, marks: Vec<Mark>) -> Chart {
-        let (l, norm) = (self.l, self.figures.norm);
-        let series: Vec<String> = self.columns().map(|column| titled(l, column)).collect();
+    fn chart(&self, points: Vec<Point>) -> Chart {
+        let (l, norm) = (self.l, self.view.norm);
+        let series: Vec<String> = self.columns().map(|column| column_title(l, column)).collect();
         let by: Vec<String> =
-            self.figures.found.group.iter().map(|dimension| dimension.title.to_lowercase()).collect();
-        let what = if series.len() == 1 { &series[0] } else { &self.figures.report.title };
+            self.view.found.group.iter().map(|dimension| dimension.title.to_lowercase()).collect();
+        let what = if series.len() == 1 { &series[0] } else { &self.view.report.title };
         let norm = self.columns().all(is_wait).then(|| Norm {
             number: norm.into(),
-            words: format!("{} {norm} {}", l.t("Норма", "Norm"), l.t("мин", "min")),
+            label: format!("{} {norm} {}", l.t("Норма", "Norm"), l.t("мин", "min")),
         });
-        Chart { title: format!("{what} · {}", by.join(", ")), series, marks, norm, remark: String::new() }
+        Chart { title: format!("{what} · {}", by.join(", ")), series, points, norm, remark: String::new() }
     }
 
     /// Builds the data point for a row. A missing row means that nothing happened, so counts are 0 and other
     /// values are unmeasured.
-    fn mark(&self, row: Option<&v1::ReportRow>, short: &str) -> Mark {
-        let of = |(place, column): (&usize, &v1::ReportColumn)| {
+    fn point(&self, row: Option<&v1::ReportRow>, short: &str) -> Point {
+        let of = |(index, column): (&usize, &v1::ReportColumn)| {
             let found =
-                row.map_or((column.unit() == ReportUnit::Count).then_some(0.0), |row| value(row, *place))?;
-            Some(Value { number: found.max(0.0), shown: number(self.l, column.unit(), Some(found)) })
+                row.map_or((column.unit() == ReportUnit::Count).then_some(0.0), |row| value(row, *index))?;
+            Some(Value { number: found.max(0.0), text: number(self.l, column.unit(), Some(found)) })
         };
         let labels = |row: &v1::ReportRow| {
             row.keys.iter().map(|key| key.label.as_str()).collect::<Vec<_>>().join(" · ")
         };
-        Mark {
+        Point {
             label: row.map_or_else(|| short.to_owned(), labels),
             short: short.to_owned(),
-            values: self.places.iter().zip(self.columns()).map(of).collect(),
-            opens: row.and_then(|row| self.figures.opens(row)),
+            values: self.indexes.iter().zip(self.columns()).map(of).collect(),
+            url: row.and_then(|row| self.view.drill_down(row)),
         }
     }
 
     fn bars(&self) -> Chart {
-        let rows = self.figures.rows(self.places.first().copied());
-        let mut chart = self.chart(rows.iter().take(BARS).map(|row| self.mark(Some(row), "")).collect());
-        if rows.len() > BARS {
+        let rows = self.view.rows(self.indexes.first().copied());
+        let mut chart = self.chart(rows.iter().take(BARS_MAX).map(|row| self.point(Some(row), "")).collect());
+        if rows.len() > BARS_MAX {
             let (first, of) = (self.l.t("Первые", "The first"), self.l.t("из", "of"));
             chart.remark = format!(
-                "{first} {BARS} {of} {}; {}",
+                "{first} {BARS_MAX} {of} {}; {}",
                 rows.len(),
                 self.l.t("остальные — в таблице", "the table has all")
             );
@@ -128,7 +129,7 @@ impl Drawing<'_> {
     }
 
     fn rows(&self) -> BTreeMap<Vec<&str>, &v1::ReportRow> {
-        self.figures
+        self.view
             .found
             .rows
             .iter()
@@ -136,19 +137,18 @@ impl Drawing<'_> {
             .collect()
     }
 
-    /// Returns the hours to chart: the default range, extended to every hour that has a row. `place` is the
+    /// Returns the hours to chart: the default range, extended to every hour that has a row. `index` is the
     /// index of the hour among a row's keys.
-    fn hours(&self, place: usize) -> Vec<String> {
-        let hours =
-            self.figures.found.rows.iter().filter_map(|row| row.keys.get(place)?.key.parse::<u8>().ok());
+    fn hours(&self, index: usize) -> Vec<String> {
+        let hours = self.view.found.rows.iter().filter_map(|row| row.keys.get(index)?.key.parse::<u8>().ok());
         let (first, last) = hours.fold(HOURS, |(first, last), hour| (first.min(hour), last.max(hour)));
         (first..=last).map(|hour| format!("{hour:02}")).collect()
     }
 
     /// Builds a time series with a point for every step, including those without a row, so that gaps are
     /// visible.
-    fn course(&self, time: &str) -> Chart {
-        let period = self.figures.period;
+    fn time_series(&self, time: &str) -> Chart {
+        let period = self.view.period;
         let steps: Vec<(String, String)> = match time {
             "hour" => self.hours(0).into_iter().map(|hour| (hour.clone(), format!("{hour}:00"))).collect(),
             "weekday" => {
@@ -171,7 +171,7 @@ impl Drawing<'_> {
         self.chart(
             steps
                 .iter()
-                .map(|(key, short)| self.mark(rows.get(&vec![key.as_str()]).copied(), short))
+                .map(|(key, short)| self.point(rows.get(&vec![key.as_str()]).copied(), short))
                 .collect(),
         )
     }
@@ -183,7 +183,7 @@ impl Drawing<'_> {
             .flat_map(|day| hours.iter().map(move |hour| (day, hour.as_str())));
         let row =
             |(day, hour)| rows.get(&if hour_first { vec![hour, day] } else { vec![day, hour] }).copied();
-        let chart = self.chart(cells.map(|cell| self.mark(row(cell), "")).collect());
+        let chart = self.chart(cells.map(|cell| self.point(row(cell), "")).collect());
         Chart { norm: None, ..chart }.heat(
             &weekdays(self.l),
             &hours,

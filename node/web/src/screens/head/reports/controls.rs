@@ -3,21 +3,21 @@
 
 use super::{
     READERS,
-    params::{self, Wish},
+    params::{self, ReportParams},
 };
 use crate::{
-    error::{Shown, Trouble},
+    error::{PageError, PageResult},
     screens::{
-        address,
-        head::{Ask, period::Period, surround},
+        head::{StatsQuery, layout, period::Period},
         lists::every,
         names::{Names, named, services},
+        url_with,
     },
     ui::{
         parts::{Field, choice, field, note},
         time,
     },
-    visit::Signed,
+    visit::SignedIn,
 };
 use jiff::civil::Date;
 use maud::{Markup, html};
@@ -35,10 +35,10 @@ const PERIODS: [(&str, &str, &str); 7] = [
 ];
 
 pub struct Page {
-    pub signed: Signed,
+    pub signed: SignedIn,
     pub report: v1::ReportInfo,
     /// The request's parameters, with the report's default grouping filled in.
-    pub wish: Wish,
+    pub params: ReportParams,
     /// The offices whose data the user may see.
     pub offices: Vec<v1::Office>,
     pub today: Date,
@@ -46,13 +46,13 @@ pub struct Page {
 }
 
 impl Page {
-    pub async fn read(signed: Signed, code: &str, asks: Vec<(String, String)>) -> Shown<Self> {
-        signed.needs(READERS)?;
+    pub async fn read(signed: SignedIn, code: &str, pairs: Vec<(String, String)>) -> PageResult<Self> {
+        signed.require_role(READERS)?;
         let offices = async {
             if signed.is("head") {
                 return Ok(signed.me.works_in.clone());
             }
-            Shown::Ok(every!(signed.call, ListOfficesRequest {}, offices))
+            PageResult::Ok(every!(signed.call, ListOfficesRequest {}, offices))
         };
         let (listed, offices, services) = tokio::try_join!(
             signed.call(v1::ListReportsRequest::default()),
@@ -60,43 +60,43 @@ impl Page {
             services(&signed.visit)
         )?;
         let report = listed.reports.into_iter().find(|report| report.code == code);
-        let report = report.ok_or_else(|| Trouble::not_found(signed.l))?;
-        let mut wish = Wish::of(code, asks);
-        if wish.by.is_empty() {
-            wish.by.clone_from(&report.group);
+        let report = report.ok_or_else(|| PageError::not_found(signed.l))?;
+        let mut params = ReportParams::of(code, pairs);
+        if params.by.is_empty() {
+            params.by.clone_from(&report.group);
             // Grouping a single office by office would give one bar, so use the next finer dimension.
-            if wish.by == ["office"] && (offices.len() == 1 || wish.filters.contains_key("office")) {
-                wish.by = wish.finer(&report, offices.len()).map_or(wish.by, |finer| vec![finer]);
+            if params.by == ["office"] && (offices.len() == 1 || params.filters.contains_key("office")) {
+                params.by = params.finer(&report, offices.len()).map_or(params.by, |finer| vec![finer]);
             }
         }
         let today = time::today(offices.iter().map(|office| office.utc_offset_minutes).max().unwrap_or(0));
-        Ok(Self { signed, report, wish, offices, today, services })
+        Ok(Self { signed, report, params, offices, today, services })
     }
 
-    pub fn period(&self) -> Shown<Period> {
-        let (l, wish) = (self.signed.l, &self.wish);
-        let ask = Ask {
-            period: wish.period.clone(),
-            from: wish.from.clone(),
-            to: wish.to.clone(),
-            ..Ask::default()
+    pub fn period(&self) -> PageResult<Period> {
+        let (l, params) = (self.signed.l, &self.params);
+        let range = StatsQuery {
+            period: params.period.clone(),
+            from: params.from.clone(),
+            to: params.to.clone(),
+            ..StatsQuery::default()
         };
-        let words = l.t(
+        let text = l.t(
             "Введите даты вида 01.12.2026, первая не позже второй",
             "Type dates such as 01.12.2026, the earlier one first",
         );
-        Period::of(&ask, self.today).ok_or_else(|| Trouble::new(l, words))
+        Period::of(&range, self.today).ok_or_else(|| PageError::new(l, text))
     }
 
-    pub fn query(&self) -> Shown<v1::ReportQuery> {
-        Ok(self.wish.query(self.period()?))
+    pub fn query(&self) -> PageResult<v1::ReportQuery> {
+        Ok(self.params.query(self.period()?))
     }
 
     /// Returns the office that the report covers, if it covers exactly one.
     pub fn office(&self) -> Option<&v1::Office> {
         match self.offices.as_slice() {
             [only] => Some(only),
-            several => several.iter().find(|office| office.code == self.wish.filter("office")),
+            several => several.iter().find(|office| office.code == self.params.filter("office")),
         }
     }
 
@@ -122,35 +122,36 @@ impl Page {
     }
 
     /// Renders the active filters, each as a link that removes it.
-    pub async fn filters(&self, below: &str) -> Markup {
+    pub async fn filters(&self, suffix: &str) -> Markup {
         let l = self.signed.l;
         let mut set = Vec::new();
         // Iterate over the report's dimensions to bound the work, because a URL may contain any number of
         // filters.
         for dimension in &self.report.dimensions {
-            let (code, key) = (dimension.code.as_str(), self.wish.filter(&dimension.code));
+            let (code, key) = (dimension.code.as_str(), self.params.filter(&dimension.code));
             let label = match self.office() {
                 _ if key.is_empty() => continue,
                 Some(_) if code == "office" && self.offices.len() == 1 => continue,
                 Some(office) if code == "office" => office.name.clone(),
                 _ => self.label(code, key).await,
             };
-            set.push((&dimension.title, label, self.wish.with(|wish| drop(wish.filters.remove(code)))));
+            set.push((&dimension.title, label, self.params.with(|params| drop(params.filters.remove(code)))));
         }
         html! { @if !set.is_empty() { p.filters { @for (title, label, without) in set {
-            a href=(without.address(below)) { (title) ": " b { (label) } " " span aria-hidden="true" { "✕" } span.unseen { (l.t("убрать отбор", "lift this filter")) } }
+            a href=(without.address(suffix)) { (title) ": " b { (label) } " " span aria-hidden="true" { "✕" } span.unseen { (l.t("убрать отбор", "lift this filter")) } }
         } } } }
     }
 
     /// Renders the period links and the form for dates, grouping and filters.
     pub fn choices(&self) -> Markup {
-        let (l, wish) = (self.signed.l, &self.wish);
-        let period = self.period().ok().filter(|_| !wish.period.is_empty());
+        let (l, params) = (self.signed.l, &self.params);
+        let period = self.period().ok().filter(|_| !params.period.is_empty());
         let typed = |day: Date| time::day(&day.to_string());
-        let (from, to) = period
-            .map_or((wish.from.clone(), wish.to.clone()), |period| (typed(period.from), typed(period.to)));
-        let (now, usual) = (wish.by.join(","), self.report.group.join(","));
-        let words =
+        let (from, to) = period.map_or((params.from.clone(), params.to.clone()), |period| {
+            (typed(period.from), typed(period.to))
+        });
+        let (now, usual) = (params.by.join(","), self.report.group.join(","));
+        let text =
             |codes: &str| codes.split(',').map(|code| self.title_of(code)).collect::<Vec<_>>().join(" × ");
         let mut groupings: Vec<&str> =
             self.report.dimensions.iter().map(|dimension| dimension.code.as_str()).collect();
@@ -160,10 +161,10 @@ impl Page {
             }
         }
         let groupings: Vec<(&str, String)> =
-            groupings.into_iter().map(|codes| (codes, words(codes))).collect();
+            groupings.into_iter().map(|codes| (codes, text(codes))).collect();
         let has = |code: &str| self.report.dimensions.iter().any(|dimension| dimension.code == code);
         let by_office = self.offices.len() > 1;
-        let by_service = has("service") && wish.filter("service") != params::NONE;
+        let by_service = has("service") && params.filter("service") != params::NONE;
         let offices = self.offices.iter().map(|office| (office.code.as_str(), office.name.as_str()));
         let mut services: Vec<(&str, &str)> =
             self.services.iter().map(|(code, name)| (code.as_str(), name.as_str())).collect();
@@ -172,19 +173,19 @@ impl Page {
             |dimension: &str| (dimension == "office" && by_office) || (dimension == "service" && by_service);
         html! { div.choosing.unprinted {
             nav.choices aria-label=(l.t("Период", "Period")) { @for (name, ru, en) in PERIODS {
-                @let other = wish.with(|wish| (wish.period, wish.from, wish.to) = (name.to_owned(), String::new(), String::new()));
-                a href=(other.address("")) aria-current=[(name == wish.period).then_some("true")] { (l.t(ru, en)) }
+                @let other = params.with(|params| (params.period, params.from, params.to) = (name.to_owned(), String::new(), String::new()));
+                a href=(other.address("")) aria-current=[(name == params.period).then_some("true")] { (l.t(ru, en)) }
             } }
-            form method="get" action=(format!("/head/reports/{}", wish.report)) {
+            form method="get" action=(format!("/head/reports/{}", params.report)) {
                 (field(Field { name: "from", label: l.t("С", "From"), value: &from, digits: true, ..Field::default() }))
                 (field(Field { name: "to", label: l.t("По", "To"), value: &to, digits: true, ..Field::default() }))
-                (choice("by", l.t("Разбивка", "By"), &now, groupings.iter().map(|(codes, words)| (*codes, words.as_str()))))
-                @if by_office { (choice("office", l.t("Офис", "Office"), wish.filter("office"), [("", l.t("Все офисы", "All offices"))].into_iter().chain(offices))) }
-                @if by_service { (choice("f.service", l.t("Услуга", "Service"), wish.filter("service"), [("", l.t("Все услуги", "All services"))].into_iter().chain(services))) }
-                @for (dimension, key) in wish.filters.iter().filter(|(dimension, _)| !chosen(dimension)) {
-                    input type="hidden" name=(Wish::field(dimension)) value=(key);
+                (choice("by", l.t("Разбивка", "By"), &now, groupings.iter().map(|(codes, text)| (*codes, text.as_str()))))
+                @if by_office { (choice("office", l.t("Офис", "Office"), params.filter("office"), [("", l.t("Все офисы", "All offices"))].into_iter().chain(offices))) }
+                @if by_service { (choice("f.service", l.t("Услуга", "Service"), params.filter("service"), [("", l.t("Все услуги", "All services"))].into_iter().chain(services))) }
+                @for (dimension, key) in params.filters.iter().filter(|(dimension, _)| !chosen(dimension)) {
+                    input type="hidden" name=(ReportParams::field(dimension)) value=(key);
                 }
-                input type="hidden" name="column" value=(wish.column);
+                input type="hidden" name="column" value=(params.column);
                 button.second { (l.t("Показать", "Show")) }
             }
         } }
@@ -192,25 +193,25 @@ impl Page {
 
     /// Converts a refusal into an inline message, so that the controls stay visible and another choice can be
     /// tried.
-    pub fn or_words(&self, content: Shown<Markup>) -> Shown<Markup> {
+    pub fn inline_refusal(&self, content: PageResult<Markup>) -> PageResult<Markup> {
         match content {
-            Err(trouble) if trouble.status == http::StatusCode::UNPROCESSABLE_ENTITY => {
-                Ok(note(self.signed.l, false, &trouble.text))
+            Err(error) if error.status == http::StatusCode::UNPROCESSABLE_ENTITY => {
+                Ok(note(self.signed.l, false, &error.text))
             }
             other => other,
         }
     }
 
-    pub fn frame(&self, signs: Markup, content: Markup) -> Markup {
+    pub fn frame(&self, warnings: Markup, content: Markup) -> Markup {
         let l = self.signed.l;
         let whose = match self.office() {
             Some(office) => &office.name,
             None if self.signed.is("head") => l.t("мои офисы", "my offices"),
             None => l.t("весь регион", "the whole region"),
         };
-        let office = self.wish.filter("office");
-        let all = address("/head/reports", &[("office", office)]);
+        let office = self.params.filter("office");
+        let all = url_with("/head/reports", &[("office", office)]);
         let heading = html! { a.unprinted href=(all) { (l.t("Отчёты", "Reports")) } span.unprinted { " › " } (self.report.title) " · " (whose) };
-        surround(&self.signed, office, &self.report.title, heading, signs, content)
+        layout(&self.signed, office, &self.report.title, heading, warnings, content)
     }
 }

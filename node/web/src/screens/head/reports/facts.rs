@@ -1,10 +1,10 @@
 //! Lists the records behind one value of a report (its cases, visits or complaints), with a link to each.
 
-use super::{Asks, controls::Page, number, params::Wish, titled};
+use super::{QueryPairs, column_title, controls::Page, number, params::ReportParams};
 use crate::{
-    error::Shown,
-    ui::{labels, parts::nothing, time},
-    visit::Signed,
+    error::PageResult,
+    ui::{labels, parts::empty_message, time},
+    visit::SignedIn,
 };
 use axum::extract::{Path, Query};
 use maud::{Markup, html};
@@ -12,32 +12,36 @@ use okno_client::v1;
 
 const ROWS: u32 = 100;
 
-pub async fn show(signed: Signed, Path(report): Path<String>, Query(asks): Asks) -> Shown<Markup> {
-    let page = Page::read(signed, &report, asks).await?;
-    let back = page.wish.with(|wish| wish.column.clear()).address("");
+pub async fn show(
+    signed: SignedIn,
+    Path(report): Path<String>,
+    Query(pairs): QueryPairs,
+) -> PageResult<Markup> {
+    let page = Page::read(signed, &report, pairs).await?;
+    let back = page.params.with(|params| params.column.clear()).address("");
     let content = html! {
         (page.filters("/facts").await)
-        (page.or_words(list(&page).await)?)
+        (page.inline_refusal(list(&page).await)?)
         p.unprinted { a href=(back) { (page.signed.l.t("Отчёт с этим отбором", "The report with these filters")) } }
     };
     Ok(page.frame(html! {}, content))
 }
 
 /// An optional column of the facts table: its title and an accessor.
-type Part = (&'static str, fn(&v1::ReportFact) -> &Option<v1::ReportKey>);
+type OptionalColumn = (&'static str, fn(&v1::ReportFact) -> &Option<v1::ReportKey>);
 
-async fn list(page: &Page) -> Shown<Markup> {
-    let (l, wish) = (page.signed.l, &page.wish);
+async fn list(page: &Page) -> PageResult<Markup> {
+    let (l, params) = (page.signed.l, &page.params);
     let request = v1::ListReportFactsRequest {
         query: Some(page.query()?),
-        column: wish.column.clone(),
+        column: params.column.clone(),
         page_size: ROWS,
-        page_token: wish.page.clone(),
+        page_token: params.page.clone(),
         ..Default::default()
     };
     let found = page.signed.call(request).await?;
     let (column, facts) = (found.column.unwrap_or_default(), &found.facts);
-    let parts: [Part; 5] = [
+    let parts: [OptionalColumn; 5] = [
         (l.t("Офис", "Office"), |fact| &fact.office),
         (l.t("Услуга", "Service"), |fact| &fact.service),
         (l.t("Ведомство", "Authority"), |fact| &fact.authority),
@@ -45,19 +49,21 @@ async fn list(page: &Page) -> Shown<Markup> {
         (l.t("Подробнее", "Detail"), |fact| &fact.detail),
     ];
     // Omit columns that are empty for all facts.
-    let says =
-        |(_, of): &&Part| facts.iter().any(|fact| of(fact).as_ref().is_some_and(|key| !key.key.is_empty()));
-    let parts: Vec<&Part> = parts.iter().skip(usize::from(page.office().is_some())).filter(says).collect();
+    let has_values = |(_, of): &&OptionalColumn| {
+        facts.iter().any(|fact| of(fact).as_ref().is_some_and(|key| !key.key.is_empty()))
+    };
+    let parts: Vec<&OptionalColumn> =
+        parts.iter().skip(usize::from(page.office().is_some())).filter(has_values).collect();
     let valued = facts.iter().any(|fact| fact.value.is_some());
     Ok(html! {
-        h2 { (column.title) " · " (page.period()?.words(l, page.today)) }
+        h2 { (column.title) " · " (page.period()?.label(l, page.today)) }
         p #counted { (l.t("Всего записей: ", "Records in all: ")) b { (found.total) } }
-        @if facts.is_empty() { (nothing(l.t("За эти дни в отчёте ничего нет", "The report has nothing for these days"))) }
+        @if facts.is_empty() { (empty_message(l.t("За эти дни в отчёте ничего нет", "The report has nothing for these days"))) }
         @else { div.wide tabindex="0" role="region" aria-label=(column.title) { table.facts {
             thead { tr {
                 th { (l.t("Что", "What")) } th { (l.t("День", "Day")) }
                 @for (title, _) in &parts { th { (title) } }
-                @if valued { th.number { (titled(l, &column)) } }
+                @if valued { th.number { (column_title(l, &column)) } }
             } }
             tbody { @for fact in facts { tr {
                 th scope="row" { (subject(&page.signed, fact)) }
@@ -67,9 +73,9 @@ async fn list(page: &Page) -> Shown<Markup> {
             } } }
         } } }
         p.turning {
-            @if !wish.page.is_empty() { a href=(wish.with(|_| ()).address("/facts")) { (l.t("В начало", "To the beginning")) } }
+            @if !params.page.is_empty() { a href=(params.with(|_| ()).address("/facts")) { (l.t("В начало", "To the beginning")) } }
             @if !found.next_page_token.is_empty() {
-                a href=(Wish { page: found.next_page_token.clone(), ..wish.clone() }.address("/facts")) { (l.t("Дальше", "Next")) }
+                a href=(ReportParams { page: found.next_page_token.clone(), ..params.clone() }.address("/facts")) { (l.t("Дальше", "Next")) }
             }
         }
     })
@@ -77,9 +83,9 @@ async fn list(page: &Page) -> Shown<Markup> {
 
 /// Renders the subject of a fact. Cases and complaints are links for heads, who work in their office.
 /// Region-wide roles see only their numbers.
-fn subject(signed: &Signed, fact: &v1::ReportFact) -> Markup {
+fn subject(signed: &SignedIn, fact: &v1::ReportFact) -> Markup {
     let l = signed.l;
-    let (words, opens) = if !fact.complaint_id.is_empty() {
+    let (label, url) = if !fact.complaint_id.is_empty() {
         (l.t("Жалоба", "Complaint").to_owned(), format!("/complaints/{}", fact.complaint_id))
     } else if !fact.case_id.is_empty() {
         let number = if fact.case_number.is_empty() {
@@ -93,5 +99,5 @@ fn subject(signed: &Signed, fact: &v1::ReportFact) -> Markup {
     } else {
         return html! { (if fact.kind == "consultation" { l.t("Консультация", "Consultation") } else { l.t("Запись", "Record") }) };
     };
-    html! { @if signed.is("head") { a href=(opens) { (words) } } @else { (words) } }
+    html! { @if signed.is("head") { a href=(url) { (label) } } @else { (label) } }
 }

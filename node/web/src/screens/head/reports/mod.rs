@@ -15,8 +15,8 @@ mod facts;
 mod params;
 mod view;
 
-use super::{Ask, early_warnings, surround};
-use crate::{error::Shown, screens::address, server::App, ui::Language, visit::Signed};
+use super::{StatsQuery, early_warnings, layout};
+use crate::{error::PageResult, screens::url_with, server::App, ui::Language, visit::SignedIn};
 use axum::{
     Router,
     extract::{Path, Query},
@@ -38,28 +38,28 @@ pub fn routes() -> Router<Arc<App>> {
         .route("/head/reports/{report}/facts", get(facts::show))
         .route(
             "/head/reports/{report}/xlsx",
-            get(|signed, report, asks| download(signed, report, asks, ReportFormat::Xlsx)),
+            get(|signed, report, pairs| download(signed, report, pairs, ReportFormat::Xlsx)),
         )
         .route(
             "/head/reports/{report}/csv",
-            get(|signed, report, asks| download(signed, report, asks, ReportFormat::Csv)),
+            get(|signed, report, pairs| download(signed, report, pairs, ReportFormat::Csv)),
         )
 }
 
 /// An extractor for a URL's query parameters, in their original order.
-type Asks = Query<Vec<(String, String)>>;
+type QueryPairs = Query<Vec<(String, String)>>;
 
-async fn list(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
-    signed.needs(READERS)?;
+async fn list(signed: SignedIn, Query(query): Query<StatsQuery>) -> PageResult<Markup> {
+    signed.require_role(READERS)?;
     let l = signed.l;
-    let (found, signs) = tokio::join!(
+    let (found, warnings) = tokio::join!(
         signed.call(v1::ListReportsRequest::default()),
-        early_warnings::top(&signed.visit, &ask.office)
+        early_warnings::top(&signed.visit, &query.office)
     );
     let (shipped, own): (Vec<_>, Vec<_>) = found?.reports.into_iter().partition(|report| report.shipped);
     let cards = |reports: &[v1::ReportInfo]| {
         html! { ul.reports { @for report in reports { li {
-            a href=(address(&format!("/head/reports/{}", report.code), &[("office", &ask.office)])) {
+            a href=(url_with(&format!("/head/reports/{}", report.code), &[("office", &query.office)])) {
                 (icon(report.chart())) strong { (report.title) } " " span { (report.about) }
             }
         } } } }
@@ -69,7 +69,7 @@ async fn list(signed: Signed, Query(ask): Query<Ask>) -> Shown<Markup> {
         @if !own.is_empty() { h2 { (l.t("Отчёты региона", "The region's own reports")) } (cards(&own)) }
     };
     let title = l.t("Отчёты", "Reports");
-    Ok(surround(&signed, &ask.office, title, html! { (title) }, signs, content))
+    Ok(layout(&signed, &query.office, title, html! { (title) }, warnings, content))
 }
 
 fn icon(chart: ReportChart) -> Markup {
@@ -83,12 +83,12 @@ fn icon(chart: ReportChart) -> Markup {
 }
 
 async fn download(
-    signed: Signed,
+    signed: SignedIn,
     Path(report): Path<String>,
-    Query(asks): Asks,
+    Query(pairs): QueryPairs,
     format: ReportFormat,
-) -> Shown<Response> {
-    let page = controls::Page::read(signed, &report, asks).await?;
+) -> PageResult<Response> {
+    let page = controls::Page::read(signed, &report, pairs).await?;
     let request = v1::GetReportFileRequest { read: None, query: Some(page.query()?), format: format.into() };
     let file = page.signed.call(request).await?;
     // The API limits file names to Latin letters, digits, hyphens and a dot, so they need no escaping.
@@ -115,7 +115,7 @@ fn number(l: Language, unit: ReportUnit, value: Option<f64>) -> String {
 }
 
 /// Returns a column's title with its unit appended, unless the title already ends with a unit.
-fn titled(l: Language, column: &v1::ReportColumn) -> String {
+fn column_title(l: Language, column: &v1::ReportColumn) -> String {
     let unit = match column.unit() {
         ReportUnit::Percent => "%",
         ReportUnit::Minutes => l.t("мин", "min"),

@@ -1,7 +1,7 @@
 //! The parameters of a report page. They are all encoded in the URL, so a page can be bookmarked or sent to a
 //! colleague.
 
-use crate::screens::{address, head::period::Period};
+use crate::screens::{head::period::Period, url_with};
 use jiff::{ToSpan, civil::Date};
 use okno_client::v1;
 use std::collections::BTreeMap;
@@ -13,10 +13,10 @@ pub const NONE: &str = "-";
 pub const PERIODS: [&str; 5] = ["day", "week", "month", "quarter", "year"];
 /// The drill-down order. A row is broken down by the first of these dimensions that the report has and that
 /// is not already filtered.
-const FINER: [&str; 5] = ["office", "authority", "service", "officer", "detail"];
+const DRILL_DOWN_ORDER: [&str; 5] = ["office", "authority", "service", "officer", "detail"];
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Wish {
+pub struct ReportParams {
     pub report: String,
     /// The name of a predefined period. If it is empty, the typed dates `from` and `to` apply.
     pub period: String,
@@ -34,27 +34,27 @@ pub struct Wish {
     pub page: String,
 }
 
-impl Wish {
-    pub fn of(report: &str, asks: Vec<(String, String)>) -> Self {
-        let mut wish = Self { report: report.to_owned(), ..Self::default() };
-        for (name, value) in asks.into_iter().filter(|(_, value)| !value.trim().is_empty()) {
+impl ReportParams {
+    pub fn of(report: &str, pairs: Vec<(String, String)>) -> Self {
+        let mut params = Self { report: report.to_owned(), ..Self::default() };
+        for (name, value) in pairs.into_iter().filter(|(_, value)| !value.trim().is_empty()) {
             match (name.as_str(), name.strip_prefix("f.")) {
-                ("period", _) => wish.period = value,
-                ("from", _) => wish.from = value,
-                ("to", _) => wish.to = value,
-                ("by", _) => wish.by = value.split(',').map(str::to_owned).collect(),
-                ("column", _) => wish.column = value,
-                ("page", _) => wish.page = value,
+                ("period", _) => params.period = value,
+                ("from", _) => params.from = value,
+                ("to", _) => params.to = value,
+                ("by", _) => params.by = value.split(',').map(str::to_owned).collect(),
+                ("column", _) => params.column = value,
+                ("page", _) => params.page = value,
                 (dimension @ "office", _) | (_, Some(dimension)) => {
-                    drop(wish.filters.insert(dimension.to_owned(), value))
+                    drop(params.filters.insert(dimension.to_owned(), value))
                 }
                 _ => {}
             }
         }
-        if wish.period.is_empty() && wish.from.is_empty() && wish.to.is_empty() {
-            wish.period = "month".to_owned();
+        if params.period.is_empty() && params.from.is_empty() && params.to.is_empty() {
+            params.period = "month".to_owned();
         }
-        wish
+        params
     }
 
     pub fn field(dimension: &str) -> String {
@@ -66,9 +66,9 @@ impl Wish {
         self.filters.get(dimension).map_or("", String::as_str)
     }
 
-    /// Returns the URL for these parameters. `below` is a path suffix such as `/facts` or `/xlsx`, or empty
+    /// Returns the URL for these parameters. `suffix` is a path suffix such as `/facts` or `/xlsx`, or empty
     /// for the report itself.
-    pub fn address(&self, below: &str) -> String {
+    pub fn address(&self, suffix: &str) -> String {
         let by = self.by.join(",");
         let fields: Vec<_> =
             self.filters.iter().map(|(dimension, key)| (Self::field(dimension), key)).collect();
@@ -80,16 +80,16 @@ impl Wish {
             ("column", &self.column),
             ("page", &self.page),
         ];
-        let asks = own.into_iter().chain(fields.iter().map(|(field, key)| (field.as_str(), *key)));
-        let asks: Vec<_> = asks.map(|(name, value)| (name, value.as_str())).collect();
-        address(&format!("/head/reports/{}{below}", self.report), &asks)
+        let pairs = own.into_iter().chain(fields.iter().map(|(field, key)| (field.as_str(), *key)));
+        let pairs: Vec<_> = pairs.map(|(name, value)| (name, value.as_str())).collect();
+        url_with(&format!("/head/reports/{}{suffix}", self.report), &pairs)
     }
 
     /// Returns a copy with `change` applied and the page reset to the first.
     pub fn with(&self, change: impl FnOnce(&mut Self)) -> Self {
-        let mut wish = Self { page: String::new(), ..self.clone() };
-        change(&mut wish);
-        wish
+        let mut params = Self { page: String::new(), ..self.clone() };
+        change(&mut params);
+        params
     }
 
     pub fn query(&self, period: Period) -> v1::ReportQuery {
@@ -109,10 +109,10 @@ impl Wish {
     /// Returns these parameters narrowed to one row: its time key becomes the period, and its other keys
     /// become filters.
     pub fn within(&self, mut period: Period, keys: &[v1::ReportKey]) -> Self {
-        self.with(|wish| {
+        self.with(|params| {
             for (dimension, key) in self.by.iter().zip(keys) {
                 let Some(days) = days_of(dimension, &key.key) else {
-                    wish.filters.insert(
+                    params.filters.insert(
                         dimension.clone(),
                         if key.key.is_empty() { NONE } else { &key.key }.to_owned(),
                     );
@@ -120,7 +120,8 @@ impl Wish {
                 };
                 period = Period { from: days.from.max(period.from), to: days.to.min(period.to) };
                 let typed = |day: Date| day.strftime("%d.%m.%Y").to_string();
-                (wish.period, wish.from, wish.to) = (String::new(), typed(period.from), typed(period.to));
+                (params.period, params.from, params.to) =
+                    (String::new(), typed(period.from), typed(period.to));
             }
         })
     }
@@ -141,7 +142,7 @@ impl Wish {
             _ => self.filters.contains_key(code),
         };
         let has = |code: &&str| report.dimensions.iter().any(|dimension| dimension.code == *code);
-        in_time.into_iter().chain(FINER).filter(has).find(|code| !fixed(code)).map(str::to_owned)
+        in_time.into_iter().chain(DRILL_DOWN_ORDER).filter(has).find(|code| !fixed(code)).map(str::to_owned)
     }
 }
 
@@ -181,10 +182,11 @@ mod tests {
 
     #[test]
     fn a_row_opens_to_its_own_days_and_keys() {
-        let asks = [("by", "month,service"), ("office", "tikhaya"), ("f.officer", ""), ("page", "2")];
-        let wish = Wish::of("cases", asks.map(|(name, value)| (name.to_owned(), value.to_owned())).into());
+        let pairs = [("by", "month,service"), ("office", "tikhaya"), ("f.officer", ""), ("page", "2")];
+        let params =
+            ReportParams::of("cases", pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).into());
         let period = Period { from: date(2026, 11, 20), to: date(2026, 12, 23) };
-        let row = wish.within(
+        let row = params.within(
             period,
             &["2026-11", ""].map(|key| v1::ReportKey { key: key.into(), ..Default::default() }),
         );

@@ -1,12 +1,12 @@
 //! A report's page: totals, charts, the table and late corrections. A row's name drills down into the row,
 //! and a value links to the records behind it.
 
-use super::{Asks, chart_choice, controls::Page, number, params::Wish, titled};
+use super::{QueryPairs, chart_choice, column_title, controls::Page, number, params::ReportParams};
 use crate::{
-    error::Shown,
+    error::PageResult,
     screens::head::{early_warnings, period::Period},
-    ui::{counted, parts::nothing, time},
-    visit::Signed,
+    ui::{counted, parts::empty_message, time},
+    visit::SignedIn,
 };
 use axum::extract::{Path, Query};
 use maud::{Markup, html};
@@ -15,40 +15,46 @@ use okno_client::v1;
 /// The number of table rows per page, chosen to load in a few seconds on a slow link.
 const ROWS: usize = 100;
 /// The maximum number of totals above the charts.
-const CARDS: usize = 6;
+const CARDS_MAX: usize = 6;
 /// The maximum number of corrected days that are listed.
-const CORRECTIONS: usize = 10;
+const CORRECTIONS_MAX: usize = 10;
 /// The legal limit on a visitor's wait, in minutes. An office may set its own target.
 const NORM: u32 = 15;
 
-pub async fn show(signed: Signed, Path(report): Path<String>, Query(asks): Asks) -> Shown<Markup> {
-    let page = Page::read(signed, &report, asks).await?;
-    let (figures, signs) =
-        tokio::join!(figures(&page), early_warnings::top(&page.signed.visit, page.wish.filter("office")));
-    let content = html! { (page.choices()) (page.filters("").await) (page.or_words(figures)?) };
-    Ok(page.frame(signs, content))
+pub async fn show(
+    signed: SignedIn,
+    Path(report): Path<String>,
+    Query(pairs): QueryPairs,
+) -> PageResult<Markup> {
+    let page = Page::read(signed, &report, pairs).await?;
+    let (figures, warnings) = tokio::join!(
+        report_body(&page),
+        early_warnings::top(&page.signed.visit, page.params.filter("office"))
+    );
+    let content = html! { (page.choices()) (page.filters("").await) (page.inline_refusal(figures)?) };
+    Ok(page.frame(warnings, content))
 }
 
-async fn figures(page: &Page) -> Shown<Markup> {
+async fn report_body(page: &Page) -> PageResult<Markup> {
     let found = page.signed.call(v1::GetReportRequest { read: None, query: Some(page.query()?) }).await?;
     let mut norm = NORM;
     if let Some(office) = page.office().filter(|_| page.report.columns.iter().any(chart_choice::is_wait)) {
         let request = v1::GetQueueSettingsRequest { office: office.code.clone(), ..Default::default() };
         norm = page.signed.call(request).await?.settings.unwrap_or_default().norm_minutes();
     }
-    let wish = Wish {
+    let params = ReportParams {
         by: found.group.iter().map(|dimension| dimension.code.clone()).collect(),
-        ..page.wish.clone()
+        ..page.params.clone()
     };
     // Use the columns of the response, because the region may have replaced the report's definition since the
     // list was read.
     let report = found.report.as_ref().unwrap_or(&page.report);
-    Ok(Figures { page, wish, period: page.period()?, report, found: &found, norm }.markup())
+    Ok(ReportView { page, params, period: page.period()?, report, found: &found, norm }.markup())
 }
 
-pub struct Figures<'a> {
+pub struct ReportView<'a> {
     pub page: &'a Page,
-    pub wish: Wish,
+    pub params: ReportParams,
     pub period: Period,
     pub report: &'a v1::ReportInfo,
     pub found: &'a v1::GetReportResponse,
@@ -60,10 +66,10 @@ pub fn value(row: &v1::ReportRow, column: usize) -> Option<f64> {
     row.cells.get(column)?.value
 }
 
-impl Figures<'_> {
+impl ReportView<'_> {
     /// Returns the index of the column that the user selected.
     pub fn chosen(&self) -> Option<usize> {
-        self.report.columns.iter().position(|column| column.code == self.wish.column)
+        self.report.columns.iter().position(|column| column.code == self.params.column)
     }
 
     /// Returns the indexes of the columns to chart: the selected one, or else the report's defaults.
@@ -77,7 +83,7 @@ impl Figures<'_> {
     pub fn rows(&self, by: Option<usize>) -> Vec<&v1::ReportRow> {
         let mut rows: Vec<&v1::ReportRow> = self.found.rows.iter().collect();
         if let Some(by) =
-            by.filter(|_| !self.wish.by.first().is_some_and(|first| chart_choice::is_time(first)))
+            by.filter(|_| !self.params.by.first().is_some_and(|first| chart_choice::is_time(first)))
         {
             let size = |row: &v1::ReportRow| value(row, by).unwrap_or(f64::MIN);
             rows.sort_by(|one, other| size(other).total_cmp(&size(one)));
@@ -95,24 +101,24 @@ impl Figures<'_> {
             .filter(|column| column.opens && !self.page.signed.is("administrator"))?;
         value(row, place).filter(|value| *value != 0.0 || column.unit() != v1::ReportUnit::Count)?;
         Some(
-            Wish { column: column.code.clone(), ..self.wish.within(self.period, &row.keys) }
+            ReportParams { column: column.code.clone(), ..self.params.within(self.period, &row.keys) }
                 .address("/facts"),
         )
     }
 
     /// Returns a row's drill-down URL: the row under a finer grouping, or its records if there is no finer
     /// one.
-    pub fn opens(&self, row: &v1::ReportRow) -> Option<String> {
-        let within = self.wish.within(self.period, &row.keys);
+    pub fn drill_down(&self, row: &v1::ReportRow) -> Option<String> {
+        let within = self.params.within(self.period, &row.keys);
         match within.finer(self.report, self.page.offices.len()) {
-            Some(finer) => Some(Wish { by: vec![finer], ..within }.address("")),
+            Some(finer) => Some(ReportParams { by: vec![finer], ..within }.address("")),
             None => {
                 self.charted().into_iter().chain(0..row.cells.len()).find_map(|place| self.facts(row, place))
             }
         }
     }
 
-    fn figure(&self, row: &v1::ReportRow, place: usize, column: &v1::ReportColumn) -> Markup {
+    fn cell(&self, row: &v1::ReportRow, place: usize, column: &v1::ReportColumn) -> Markup {
         let text = number(self.page.signed.l, column.unit(), value(row, place));
         html! { @if let Some(facts) = self.facts(row, place) { a href=(facts) { (text) } } @else { span.nought[value(row, place).is_none_or(|value| value == 0.0)] { (text) } } }
     }
@@ -123,11 +129,11 @@ impl Figures<'_> {
         // Charted columns matter most, so their totals come first regardless of table order.
         let mut cards: Vec<_> = self.report.columns.iter().enumerate().collect();
         cards.sort_by_key(|(_, column)| !column.charted);
-        cards.truncate(CARDS);
-        let file = self.wish.with(|_| ());
+        cards.truncate(CARDS_MAX);
+        let file = self.params.with(|_| ());
         html! {
             div.heading {
-                h2 { (self.period.words(l, self.page.today)) }
+                h2 { (self.period.label(l, self.page.today)) }
                 // The `target` attribute makes the browser follow the link instead of the script, because the
                 // response is a file.
                 p.unprinted {
@@ -137,11 +143,11 @@ impl Figures<'_> {
             }
             p.about { (self.report.about) }
             (self.corrections())
-            @if self.found.rows.is_empty() && !self.wish.by.is_empty() {
-                (nothing(l.t("За эти дни в отчёте ничего нет", "The report has nothing for these days")))
+            @if self.found.rows.is_empty() && !self.params.by.is_empty() {
+                (empty_message(l.t("За эти дни в отчёте ничего нет", "The report has nothing for these days")))
             } @else {
                 dl.cards.totals { @for (place, column) in cards {
-                    div { dt { (titled(l, column)) } dd { (self.figure(&total, place, column)) } }
+                    div { dt { (column_title(l, column)) } dd { (self.cell(&total, place, column)) } }
                 } }
                 (chart_choice::charts(self))
                 (self.table(&total))
@@ -151,7 +157,7 @@ impl Figures<'_> {
 
     fn corrections(&self) -> Markup {
         let (l, all) = (self.page.signed.l, &self.found.corrections);
-        let told = |one: &v1::ReportCorrection| match l {
+        let describe = |one: &v1::ReportCorrection| match l {
             crate::ui::Language::Russian => format!(
                 "{} ({})",
                 time::day(&one.day),
@@ -161,8 +167,8 @@ impl Figures<'_> {
         };
         html! { @if !all.is_empty() { p.note #corrections {
             (l.t("Цифры изменились, когда день уже закончился: ", "Figures changed after their day was over: "))
-            (all.iter().rev().take(CORRECTIONS).map(told).collect::<Vec<_>>().join(", "))
-            @if all.len() > CORRECTIONS { (l.t("; всего таких дней: ", "; such days in all: ")) (all.len()) }
+            (all.iter().rev().take(CORRECTIONS_MAX).map(describe).collect::<Vec<_>>().join(", "))
+            @if all.len() > CORRECTIONS_MAX { (l.t("; всего таких дней: ", "; such days in all: ")) (all.len()) }
             (l.t(". Поправки уже учтены; их строки отмечены звёздочкой.", ". The corrections are counted; their rows have a star."))
         } } }
     }
@@ -171,24 +177,24 @@ impl Figures<'_> {
         let (l, columns) = (self.page.signed.l, &self.report.columns);
         let rows = self.rows(self.charted().first().copied());
         let pages = rows.len().div_ceil(ROWS).max(1);
-        let now = self.wish.page.parse().unwrap_or(1_usize).clamp(1, pages);
-        let turned = |page: usize| self.wish.with(|wish| wish.page = page.to_string()).address("");
-        let cells = |row: &v1::ReportRow| html! { @for (place, column) in columns.iter().enumerate() { td.number { (self.figure(row, place, column)) } } };
+        let now = self.params.page.parse().unwrap_or(1_usize).clamp(1, pages);
+        let turned = |page: usize| self.params.with(|params| params.page = page.to_string()).address("");
+        let cells = |row: &v1::ReportRow| html! { @for (place, column) in columns.iter().enumerate() { td.number { (self.cell(row, place, column)) } } };
         html! {
             div.wide tabindex="0" role="region" aria-label=(self.report.title) {
                 table.report {
                     thead { tr {
                         @for dimension in &self.found.group { th scope="col" { (dimension.title) } }
                         @for column in columns {
-                            @let chosen = column.code == self.wish.column;
-                            @let other = self.wish.with(|wish| wish.column = if chosen { String::new() } else { column.code.clone() });
-                            th.number scope="col" { a href=(other.address("")) aria-current=[chosen.then_some("true")] { (titled(l, column)) } }
+                            @let chosen = column.code == self.params.column;
+                            @let other = self.params.with(|wish| wish.column = if chosen { String::new() } else { column.code.clone() });
+                            th.number scope="col" { a href=(other.address("")) aria-current=[chosen.then_some("true")] { (column_title(l, column)) } }
                         }
                     } }
                     tbody { @for row in rows.iter().skip((now - 1) * ROWS).take(ROWS) { tr {
                         @for (place, key) in row.keys.iter().enumerate() { th scope="row" {
                             @let last = place + 1 == row.keys.len();
-                            @if let Some(opens) = self.opens(row).filter(|_| last) { a href=(opens) { (key.label) } } @else { (key.label) }
+                            @if let Some(opens) = self.drill_down(row).filter(|_| last) { a href=(opens) { (key.label) } } @else { (key.label) }
                             @if last && row.corrections > 0 { " " abbr title=(l.t("есть поздние поправки", "corrected late")) { "*" } }
                         } }
                         (cells(row))

@@ -11,7 +11,7 @@ mod tab;
 use crate::stats::percentile;
 use okno_e2e::{
     cluster::Cluster,
-    office::{self, Machine, Setup, Time},
+    office::{self, OfficeServer, Setup, Time},
 };
 use std::{fmt::Display, time::Duration};
 
@@ -66,7 +66,7 @@ fn setup(office: &str, time: Option<Time>) -> Setup {
 
 async fn cluster() -> Cluster {
     let cluster = Cluster::start(3).await;
-    okno_e2e::queue::levelled(&cluster).await;
+    okno_e2e::queue::wait_level(&cluster).await;
     cluster
 }
 
@@ -74,8 +74,8 @@ fn row(what: impl Display, measured: impl Display, goal: &str) {
     println!("| {what} | {measured} | {goal} |");
 }
 
-fn memory(machine: &Machine, when: &str) {
-    let [peak, code] = [machine.peak_memory(), machine.resident_code()].map(|bytes| bytes / 1_000_000);
+fn memory(server: &OfficeServer, when: &str) {
+    let [peak, code] = [server.peak_memory(), server.resident_code()].map(|bytes| bytes / 1_000_000);
     row(
         format!("Peak memory {when}"),
         format!("{peak} MB, of which {code} MB are the program's files"),

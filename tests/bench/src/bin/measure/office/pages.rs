@@ -11,7 +11,7 @@ use futures::future::join_all;
 use okno_client::v1::{AccountKind, VisitPurpose};
 use okno_e2e::{
     desk::{self, Desk},
-    office::{self, Hall, Machine},
+    office::{self, Hall, OfficeServer},
     people,
 };
 use std::{
@@ -32,26 +32,25 @@ const SCAN_EVERY: Duration = Duration::from_secs(18);
 pub async fn hall(size: Size) {
     let (cluster, page) = (cluster().await, scans::page(150, SCAN_BYTES));
     let places = size.of(WORKPLACES);
-    let hall = Hall::furnish(&cluster, OFFICE, places as usize).await;
+    let hall = Hall::create(&cluster, OFFICE, places as usize).await;
     let mut stations = Vec::new();
     for window in 1..=hall.officers.len() {
         stations.push(office::account(&cluster, AccountKind::Workstation, &hall.workstation(window)).await);
     }
     let board = office::board(&cluster).await;
-    let machine = Machine::start(&cluster, setup(OFFICE, None)).await;
-    let scanner = machine.sign_in(&hall.officers[0]).await.expect("signed in");
-    machine.line.narrow(KILOBITS, DELAY);
+    let server = OfficeServer::start(&cluster, setup(OFFICE, None)).await;
+    let scanner = server.sign_in(&hall.officers[0]).await.expect("signed in");
+    server.link.narrow(KILOBITS, DELAY);
 
     let people = hall.officers.iter().zip(&stations);
     let tabs: Vec<Tab> =
-        people.map(|(one, station)| Tab::new(&machine, &one.session, &station.session)).collect();
-    let (opened, messages, board) = (Cell::new(0), Cell::new(0), Tab::new(&machine, "", &board.session));
+        people.map(|(one, station)| Tab::new(&server, &one.session, &station.session)).collect();
+    let (opened, messages, board) = (Cell::new(0), Cell::new(0), Tab::new(&server, "", &board.session));
     let board_path = format!("/board/live?office={OFFICE}");
     let held = tabs.iter().map(|tab| (tab, "/live")).chain([(&board, board_path.as_str())]);
     let held = join_all(held.map(|(tab, path)| tab.live(path, &opened, &messages)));
     let work = join_all((0..).zip(&tabs).map(async |(n, tab)| {
-        let (mut tab, mut kiosk) =
-            (tab.clone(), Tab::new(&machine, "", &hall.kiosks[n as usize % 2].session));
+        let (mut tab, mut kiosk) = (tab.clone(), Tab::new(&server, "", &hall.kiosks[n as usize % 2].session));
         sleep(VISIT * n / WORKPLACES).await;
         tab.go("/desk").await;
         tab.press("/desk/open").await;
@@ -60,15 +59,15 @@ pub async fn hall(size: Size) {
         }
         (tab.waits, kiosk.waits)
     }));
-    let (began, before, times_alone) = (Instant::now(), machine.line.bytes(), Cell::new(0));
+    let (began, before, times_offline) = (Instant::now(), server.link.bytes(), Cell::new(0));
     let mut scanned = Vec::new();
     let waits = tokio::select! {
         waits = work => waits,
-        _ = async { tokio::join!(held, scan(&scanner, &page, &mut scanned), watch(&machine, &times_alone)) } => {
+        _ = async { tokio::join!(held, scan(&scanner, &page, &mut scanned), watch(&server, &times_offline)) } => {
             unreachable!("these go on for ever")
         }
     };
-    let (took, bytes) = (began.elapsed(), machine.line.bytes() - before);
+    let (took, bytes) = (began.elapsed(), server.link.bytes() - before);
     let (at_desks, at_kiosks): (Vec<_>, Vec<_>) = waits.into_iter().unzip();
     let what = format!(
         "{places} workplaces, two kiosks and a board over {KILOBITS} kbit/s, {took:.0?}: click to page"
@@ -83,8 +82,8 @@ pub async fn hall(size: Size) {
         format!("{}, {}", opened.get(), messages.get()),
         "",
     );
-    row("… times that the office went alone", times_alone.get(), "0");
-    memory(&machine, "with these pages");
+    row("… times that the office went alone", times_offline.get(), "0");
+    memory(&server, "with these pages");
 }
 
 /// From the kiosk to the receipt, and a look into the case.
@@ -102,7 +101,7 @@ async fn visit(kiosk: &mut Tab, tab: &mut Tab, visitor: u32) {
     let typed = [("document", document.as_str()), ("last_name", "Образцова"), ("first_name", "Анна")];
     for fields in 1..=typed.len() {
         sleep(THINKING).await;
-        tab.keep("/reception/applicant", &typed[..fields]).await;
+        tab.save_draft("/reception/applicant", &typed[..fields]).await;
     }
     tab.submit("/reception/applicant", &typed).await;
     for step in ["/reception/documents", "/reception/check"] {
@@ -131,12 +130,12 @@ async fn scan(officer: &Desk, page: &[u8], took: &mut Vec<Duration>) {
 
 /// Counts how often the office goes offline. It stays offline for several round trips at least, longer than
 /// the polling interval.
-async fn watch(machine: &Machine, times_alone: &Cell<u32>) {
-    let mut was_alone = false;
+async fn watch(server: &OfficeServer, times_offline: &Cell<u32>) {
+    let mut was_offline = false;
     loop {
-        let alone = machine.status().await.expect("it answers").alone_since_ms.is_some();
-        times_alone.set(times_alone.get() + u32::from(alone && !was_alone));
-        was_alone = alone;
+        let offline = server.status().await.expect("it answers").alone_since_ms.is_some();
+        times_offline.set(times_offline.get() + u32::from(offline && !was_offline));
+        was_offline = offline;
         sleep(DELAY * 2).await;
     }
 }

@@ -8,7 +8,7 @@ use okno_client::v1::{self as proto, advance_case_request::Step};
 use okno_drills::load::visitors::Ledger;
 use okno_e2e::{
     desk::{self, Desk},
-    office::{self, Hall, Line, Machine, Status},
+    office::{self, Hall, OfficeServer, Status, WanLink},
     people,
 };
 use std::{
@@ -30,36 +30,40 @@ const SCANS_WATCHED: Duration = Duration::from_secs(40);
 /// Between two commands of running work.
 const THINKING: Duration = Duration::from_millis(500);
 
-fn is_told(status: &Status) -> bool {
+fn is_synced(status: &Status) -> bool {
     status.state == "linked" && status.untold == 0
 }
 
 pub async fn breaks(size: Size) {
     let cluster = cluster().await;
-    let hall = Hall::furnish(&cluster, OFFICE, 1).await;
-    let machine = Machine::start(&cluster, setup(OFFICE, None)).await;
-    let officer = hall.windows(&machine.server()).await.remove(0).officer;
-    machine.line.narrow(KILOBITS, DELAY);
-    let kinds = [("reset", Line::cut as fn(&Line)), ("silent", Line::silence), ("unplugged", Line::unplug)];
-    for (kind, hurt) in kinds {
-        let (mut waits, mut reunions) = (Vec::new(), Vec::new());
+    let hall = Hall::create(&cluster, OFFICE, 1).await;
+    let server = OfficeServer::start(&cluster, setup(OFFICE, None)).await;
+    let officer = hall.windows(&server.server()).await.remove(0).officer;
+    server.link.narrow(KILOBITS, DELAY);
+    let kinds = [
+        ("reset", WanLink::cut as fn(&WanLink)),
+        ("silent", WanLink::silence),
+        ("unplugged", WanLink::unplug),
+    ];
+    for (kind, break_link) in kinds {
+        let (mut waits, mut reconnects) = (Vec::new(), Vec::new());
         for n in 0..size.of(TRIES) {
             let case = officer.call(desk::open(OFFICE, n)).await.expect("a case").case_id;
             // Break the link at a different point of the lease each time.
             sleep(Duration::from_millis(43) * n).await;
             let broken = Instant::now();
-            hurt(&machine.line);
+            break_link(&server.link);
             officer.add(&case, "после обрыва").await.expect("accepted alone");
             waits.push(broken.elapsed());
-            let mended = Instant::now();
-            machine.line.mend();
-            machine.settled().await;
-            reunions.push(mended.elapsed());
+            let restored = Instant::now();
+            server.link.restore();
+            server.settled().await;
+            reconnects.push(restored.elapsed());
         }
         row(format!("From the broken line to the next accepted command: {kind}"), spread(&waits), "3 s");
-        row("… and from the mended line to work through the cluster", spread(&reunions), "");
+        row("… and from the mended line to work through the cluster", spread(&reconnects), "");
     }
-    memory(&machine, "of an empty office");
+    memory(&server, "of an empty office");
 }
 
 pub async fn first(size: Size) {
@@ -72,16 +76,16 @@ pub async fn first(size: Size) {
     };
     futures::stream::iter(0..cases).for_each_concurrent(64, accept).await;
     let (code, _) = office::invite(&cluster, people::BUSY_OFFICE, 0).await;
-    let mut machine = Machine::prepare(&cluster, setup(people::BUSY_OFFICE, None)).await;
-    machine.line.narrow(KILOBITS, DELAY);
+    let mut server = OfficeServer::prepare(&cluster, setup(people::BUSY_OFFICE, None)).await;
+    server.link.narrow(KILOBITS, DELAY);
     let began = Instant::now();
-    machine.join(&code).await.expect("it joins");
-    machine.run();
-    let ready = machine.within(WATCHED, "the copy", |status| status.ready).await;
-    let (took, early) = (began.elapsed().as_secs_f64(), machine.line.bytes());
-    machine.line.narrow(0, Duration::ZERO);
-    machine.settled().await;
-    let bytes = machine.line.bytes();
+    server.join(&code).await.expect("it joins");
+    server.run();
+    let ready = server.within(WATCHED, "the copy", |status| status.ready).await;
+    let (took, early) = (began.elapsed().as_secs_f64(), server.link.bytes());
+    server.link.narrow(0, Duration::ZERO);
+    server.settled().await;
+    let bytes = server.link.bytes();
     let time = match ready {
         Ok(_) => format!("{took:.0} s"),
         Err(_) => {
@@ -91,7 +95,7 @@ pub async fn first(size: Size) {
     };
     let what = format!("First sync of {cases} open cases over {KILOBITS} kbit/s");
     row(what, format!("{time}; {} kB", bytes / 1_000), "10 minutes");
-    memory(&machine, "after it");
+    memory(&server, "after it");
 }
 
 /// Runs and times one officer's commands until `ends` is set.
@@ -111,7 +115,7 @@ async fn running_work(officer: &Desk, ledger: &Ledger, ends: &Cell<bool>) -> Vec
             began = done(began).await;
         }
         officer.step(&case, Step::Accept(proto::AcceptStep {})).await.expect("accepted");
-        ledger.keep(&office::receipt(officer, &case, began.elapsed()).await.expect("a receipt"));
+        ledger.record(&office::receipt(officer, &case, began.elapsed()).await.expect("a receipt"));
         began = done(began).await;
     }
     waits
@@ -119,10 +123,10 @@ async fn running_work(officer: &Desk, ledger: &Ledger, ends: &Cell<bool>) -> Vec
 
 pub async fn day(size: Size) {
     let (cluster, page) = (cluster().await, scans::page(150, SCAN_BYTES));
-    let hall = Hall::furnish(&cluster, OFFICE, WINDOWS as usize).await;
-    let machine = Machine::start(&cluster, setup(OFFICE, None)).await;
-    let (windows, ledger) = (hall.windows(&machine.server()).await, Ledger::default());
-    machine.line.silence();
+    let hall = Hall::create(&cluster, OFFICE, WINDOWS as usize).await;
+    let server = OfficeServer::start(&cluster, setup(OFFICE, None)).await;
+    let (windows, ledger) = (hall.windows(&server.server()).await, Ledger::default());
+    server.link.silence();
     let serving = windows.iter().map(async |window| {
         for _ in 0..size.of(VISITORS_A_DAY / WINDOWS) {
             let receipt = ledger.receive(window).await.expect("a visitor is received");
@@ -131,10 +135,10 @@ pub async fn day(size: Size) {
     });
     futures::future::join_all(serving).await;
     let (visitors, ends) = (ledger.receipts(), Cell::new(false));
-    machine.line.narrow(KILOBITS, DELAY);
+    server.link.narrow(KILOBITS, DELAY);
     let telling = async {
-        let told_at = tell_a_day(&machine, visitors).await;
-        carry_scans(&machine, page.len() as u64).await;
+        let told_at = sync_a_day(&server, visitors).await;
+        upload_scans(&server, page.len() as u64).await;
         ends.set(true);
         told_at
     };
@@ -145,41 +149,41 @@ pub async fn day(size: Size) {
         let waits = waits.iter().filter(|(began, _)| (*began < told_at) == early).map(|(_, wait)| *wait);
         row(format!("… a command of running work {what}"), spread(&waits.collect::<Vec<_>>()), "");
     }
-    machine.line.narrow(0, Duration::ZERO);
-    machine.settled().await;
+    server.link.narrow(0, Duration::ZERO);
+    server.settled().await;
     ledger.assert_on(&cluster).await;
-    memory(&machine, "after that day");
+    memory(&server, "after that day");
 }
 
 /// Restores the link and waits for the day to sync. Returns the time when the office is online again.
-async fn tell_a_day(machine: &Machine, visitors: usize) -> Instant {
-    let entries = machine.status().await.expect("it answers").untold;
-    let (began, before) = (Instant::now(), machine.line.bytes());
-    machine.line.mend();
-    machine.within(WATCHED * 2, "the reunion", is_told).await.expect("a day is told");
-    let (took, bytes) = (began.elapsed(), machine.line.bytes() - before);
+async fn sync_a_day(server: &OfficeServer, visitors: usize) -> Instant {
+    let entries = server.status().await.expect("it answers").untold;
+    let (began, before) = (Instant::now(), server.link.bytes());
+    server.link.restore();
+    server.within(WATCHED * 2, "the reunion", is_synced).await.expect("a day is told");
+    let (took, bytes) = (began.elapsed(), server.link.bytes() - before);
     let what = format!("A day of {visitors} visitors ({entries} entries) told over {KILOBITS} kbit/s");
     row(what, format!("{took:.0?}; {} kB both ways", bytes / 1_000), "");
     Instant::now()
 }
 
-async fn carry_scans(machine: &Machine, scan_bytes: u64) {
-    let waiting = async || machine.status().await.expect("it answers").files;
-    let (began, bytes_before, files) = (Instant::now(), machine.line.bytes(), waiting().await);
+async fn upload_scans(server: &OfficeServer, scan_bytes: u64) {
+    let waiting = async || server.status().await.expect("it answers").files;
+    let (began, bytes_before, files) = (Instant::now(), server.link.bytes(), waiting().await);
     // A timeout is expected, because not all scans fit in this time.
-    let _ = machine.within(SCANS_WATCHED, "all scans", |status| status.files == 0).await;
+    let _ = server.within(SCANS_WATCHED, "all scans", |status| status.files == 0).await;
     let (before_break, broken) = (files - waiting().await, Instant::now());
-    machine.line.cut();
-    machine.wait("alone").await;
-    machine.line.mend();
+    server.link.cut();
+    server.wait("alone").await;
+    server.link.restore();
     let down = broken.elapsed();
-    let _ = machine.within(SCANS_WATCHED, "all scans", |status| status.files == 0).await;
+    let _ = server.within(SCANS_WATCHED, "all scans", |status| status.files == 0).await;
     let (took, sent) = (began.elapsed() - down, files - waiting().await);
     let measured = format!(
         "{before_break} before a break of the line and {} after it, in {took:.0?} and {} kB of the line; all {files} in {:.0} minutes, \
          extrapolated",
         sent - before_break,
-        (machine.line.bytes() - bytes_before) / 1_000,
+        (server.link.bytes() - bytes_before) / 1_000,
         took.as_secs_f64() / 60.0 * files as f64 / sent as f64,
     );
     row(format!("… its scans of {} kB behind them", scan_bytes / 1_000), measured, "");
@@ -187,29 +191,29 @@ async fn carry_scans(machine: &Machine, scan_bytes: u64) {
 
 pub async fn days(size: Size) {
     let (cluster, time) = office::cluster(3).await;
-    let hall = Hall::furnish(&cluster, OFFICE, WINDOWS as usize).await;
-    let mut machine = Machine::start(&cluster, setup(OFFICE, Some(time.clone()))).await;
+    let hall = Hall::create(&cluster, OFFICE, WINDOWS as usize).await;
+    let mut server = OfficeServer::start(&cluster, setup(OFFICE, Some(time.clone()))).await;
     let ledger = Ledger::default();
-    machine.line.cut();
-    machine.wait("alone").await;
+    server.link.cut();
+    server.wait("alone").await;
     let began = Instant::now();
     for _ in 0..10 {
         time.forward(Duration::from_secs(23 * 3_600));
-        let windows = hall.windows(&machine.server()).await;
+        let windows = hall.windows(&server.server()).await;
         ledger.receive_all(&windows, size.of(VISITORS_A_DAY / WINDOWS) as usize).await;
     }
-    let entries = machine.status().await.expect("it answers").untold;
+    let entries = server.status().await.expect("it answers").untold;
     let what = format!("Ten days alone: {} visitors, {entries} entries", ledger.receipts());
     row(what, format!("decided in {:.0?}", began.elapsed()), "");
-    memory(&machine, "after them");
+    memory(&server, "after them");
     let began = Instant::now();
-    machine.reopen().await;
+    server.reopen().await;
     row("… started again and opened", format!("{:.1?}", began.elapsed()), "");
-    let (began, before) = (Instant::now(), machine.line.bytes());
-    machine.line.mend();
-    machine.within(WATCHED * 2, "the reunion", is_told).await.expect("ten days are told");
-    let bytes = machine.line.bytes() - before;
+    let (began, before) = (Instant::now(), server.link.bytes());
+    server.link.restore();
+    server.within(WATCHED * 2, "the reunion", is_synced).await.expect("ten days are told");
+    let bytes = server.link.bytes() - before;
     row("… told over a wide line", format!("{:.0?}; {} kB both ways", began.elapsed(), bytes / 1_000), "");
     ledger.assert_on(&cluster).await;
-    memory(&machine, "of that start and the telling");
+    memory(&server, "of that start and the telling");
 }

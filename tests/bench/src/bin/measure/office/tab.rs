@@ -4,7 +4,7 @@
 use futures::StreamExt;
 use okno_e2e::{
     eventually,
-    office::{Machine, WITHIN},
+    office::{OfficeServer, WITHIN},
 };
 use std::{
     cell::{Cell, RefCell},
@@ -34,10 +34,10 @@ pub struct Tab {
 
 impl Tab {
     /// Creates a tab with the session cookies of a person (may be empty) and a device.
-    pub fn new(machine: &Machine, person: &str, device: &str) -> Self {
+    pub fn new(server: &OfficeServer, person: &str, device: &str) -> Self {
         Self {
-            address: machine.web,
-            host: machine.pages.trim_start_matches("http://").to_owned(),
+            address: server.web,
+            host: server.pages.trim_start_matches("http://").to_owned(),
             cookies: format!("okno-session={person}; okno-device={device}"),
             path: String::new(),
             page: String::new(),
@@ -47,7 +47,7 @@ impl Tab {
     }
 
     /// Returns the target of a redirection, if there is one, and the body.
-    async fn ask(&self, method: &str, path: &str, body: &str) -> (Option<String>, String) {
+    async fn send(&self, method: &str, path: &str, body: &str) -> (Option<String>, String) {
         let request = http::Request::builder()
             .method(method)
             .uri(path)
@@ -65,10 +65,10 @@ impl Tab {
     async fn follow(&mut self, method: &str, path: &str, body: &str) {
         let began = Instant::now();
         path.clone_into(&mut self.path);
-        let mut answer = self.ask(method, path, body).await;
+        let mut answer = self.send(method, path, body).await;
         for _ in 0..REDIRECTIONS_MAX {
             let Some(next) = answer.0 else { break };
-            answer = self.ask("GET", &next, "").await;
+            answer = self.send("GET", &next, "").await;
             self.path = next;
         }
         self.page = answer.1;
@@ -102,10 +102,10 @@ impl Tab {
     }
 
     /// Saves a form as a draft, as the page's script does during typing.
-    pub async fn keep(&self, action: &str, typed: &[(&str, &str)]) {
+    pub async fn save_draft(&self, action: &str, typed: &[(&str, &str)]) {
         let (action, fields) = self.form(action);
         let of = action.split_once('?').map_or("", |(_, query)| query);
-        self.ask("POST", &format!("/reception/draft?{of}"), &encoded(&fields, typed)).await;
+        self.send("POST", &format!("/reception/draft?{of}"), &encoded(&fields, typed)).await;
     }
 
     fn form(&self, begin: &str) -> (String, Vec<(String, String)>) {
@@ -142,11 +142,11 @@ impl Tab {
             opened.set(opened.get() + 1);
             // Reading answers the server's pings.
             while let Some(Ok(message)) = socket.next().await {
-                let Ok(said) = serde_json::from_slice::<serde_json::Value>(&message.into_data()) else {
+                let Ok(update) = serde_json::from_slice::<serde_json::Value>(&message.into_data()) else {
                     continue;
                 };
                 messages.set(messages.get() + 1);
-                if let Some(strip) = said["parts"]["strip"].as_str() {
+                if let Some(strip) = update["parts"]["strip"].as_str() {
                     self.strip.replace(strip.to_owned());
                 }
             }

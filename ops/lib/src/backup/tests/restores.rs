@@ -1,0 +1,82 @@
+//! Tests of restores that are interrupted or refused.
+
+use super::*;
+
+#[test]
+fn an_interrupted_restore_is_no_node_and_can_be_begun_again() {
+    let mut fixture = Fixture::new(false);
+    fixture.node.grow(60);
+    fixture.take();
+    let folder = fixture.folder();
+    let mut steps = 0;
+    loop {
+        let into = fixture.root.join("out");
+        let plan = Plan {
+            folder: &folder,
+            backup: None,
+            until: Until::End,
+            identities: &fixture.identities,
+            cluster: Uuid::from_u128(77),
+            members: members(),
+            into: vec![(1, into.join("1")), (2, into.join("2"))],
+        };
+        match restore(&plan, &StopAt::new(steps)) {
+            Ok(restored) => {
+                check_member(&into.join("1"), 1, &restored);
+                check_member(&into.join("2"), 2, &restored);
+                break;
+            }
+            Err(BackupError::Stopped) => {
+                // While identities are being written, the first directory may be complete, but not the
+                // second.
+                assert!(!into.join("2/identity").exists(), "step {steps}");
+                fs::remove_dir_all(&into).expect("removed");
+            }
+            Err(other) => panic!("step {steps}: {other}"),
+        }
+        steps += 1;
+    }
+    assert!(steps > 20, "{steps} steps were interrupted");
+    let again = fixture.restore(Until::End, "out").expect_err("it holds a node").to_string();
+    assert!(again.contains("is not empty"), "{again}");
+}
+
+#[test]
+fn restores_are_refused_before_anything_is_read_when_their_plan_is_wrong() {
+    let mut fixture = Fixture::new(false);
+    fixture.node.grow(5);
+    fixture.take();
+    let folder = fixture.folder();
+    let error_text = |members: Vec<Member>, into: Vec<(u64, PathBuf)>| {
+        let plan = Plan {
+            folder: &folder,
+            backup: None,
+            until: Until::End,
+            identities: &fixture.identities,
+            cluster: Uuid::from_u128(77),
+            members,
+            into,
+        };
+        restore(&plan, &NoObserver).expect_err("must be refused").to_string()
+    };
+    let out = |n: &str| fixture.root.join("out").join(n);
+    assert!(error_text(vec![], vec![(1, out("1"))]).contains("one to five"));
+    assert!(error_text(members(), vec![(4, out("4"))]).contains("not among the members"));
+    assert!(error_text(members(), vec![(1, out("1")), (1, out("2"))]).contains("twice"));
+    assert!(error_text(members(), vec![(1, out("1")), (2, out("1"))]).contains("twice"));
+    assert!(error_text(members(), vec![]).contains("no directory"));
+    assert!(!fixture.root.join("out").exists() || names_in(&out("1")).is_empty());
+    // The data directory of a live node is refused.
+    let live = error_text(members(), vec![(1, fixture.node.work.clone())]);
+    assert!(live.contains("is not empty"), "{live}");
+    for (text, expected) in [
+        ("end", Some(Until::End)),
+        ("backup", Some(Until::Backup)),
+        ("812", Some(Until::Index(812))),
+        ("2026-11-22T08:30:00+07:00", Some(Until::Time(1_795_311_000_000))),
+        ("2026-11-22T08:30:00", None),
+        ("yesterday", None),
+    ] {
+        assert_eq!(text.parse::<Until>().ok(), expected, "{text}");
+    }
+}
