@@ -35,6 +35,28 @@ const REMEMBERED_S: u64 = 7 * 24 * 3_600;
 const REPORTED_MAX: usize = 20;
 
 #[tokio::test]
+async fn what_8841e53_wrote_is_whole_and_worked_on_with() {
+    let release = Release::open("8841e53");
+    if !release.at_its_time().await {
+        return;
+    }
+    let mut cluster = release.unpacked();
+    cluster.start_all();
+    cluster.wait_ready().await;
+    assert_eq!(cluster.status(1).await.expect("it serves").level, 8, "the release's feature level");
+    release.assert_answers(&cluster, "8841e53").await;
+    cases_go_on(&cluster).await;
+    the_queue_goes_on(&cluster).await;
+    the_channel_goes_on(&cluster, &release.answers).await;
+    let file = TestFile::new(1, 100_000);
+    file.upload(&cluster.officer()).await.expect("the release's level has files");
+    cluster.assert_files(&[file]).await;
+    assert!(cluster.terminate(1).await.success());
+    cluster.assert_verified(1);
+    weeks_later(&mut cluster).await;
+}
+
+#[tokio::test]
 async fn what_636c2b4_wrote_is_whole_and_worked_on_with() {
     let release = Release::open("636c2b4");
     if !release.at_its_time().await {
