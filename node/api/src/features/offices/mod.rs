@@ -63,7 +63,7 @@ fn expect_visible(
     scope: &Scope,
     office: &str,
 ) -> Result<(), Failure> {
-    backend.check_scope(context, &scope, office)
+    backend.check_scope(context, scope, office)
 }
 
 /// Registers the handlers of `okno.v1.OfficeService`.
