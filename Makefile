@@ -23,7 +23,7 @@ DEB_VERSION := 3.8.0
 # A cargo-nextest in the PATH is used if there is one; .config/nextest.toml names the oldest version that works.
 NEXTEST_VERSION := 0.9.143
 NEXTEST := $(or $(shell command -v cargo-nextest),$(TOOLS)/nextest-$(NEXTEST_VERSION)/bin/cargo-nextest)
-MACHETE_VERSION := 0.10.1
+MACHETE_VERSION := 0.9.1
 MACHETE := $(TOOLS)/machete-$(MACHETE_VERSION)/bin/cargo-machete
 RUFF_VERSION := 0.17.8
 MYPY_VERSION := 2.5.0
