@@ -5,7 +5,7 @@
 CACHE ?= $(if $(XDG_CACHE_HOME),$(XDG_CACHE_HOME),$(HOME)/.cache)/okno
 export CARGO_TARGET_DIR ?= $(CACHE)/target
 export CARGO_TERM_COLOR ?= auto
-# RocksDB, compiled once a machine by `make setup`; every profile links to it. A set ROCKSDB_LIB_DIR is honoured.
+# RocksDB, compiled once per host by `make setup`; every profile links to it. A set ROCKSDB_LIB_DIR is honoured.
 ROCKSDB_VERSION := $(shell sed -n '/^name = "librocksdb-sys"$$/{n;s/^version = "\(.*\)"$$/\1/p;}' Cargo.lock)
 export ROCKSDB_LIB_DIR ?= $(CACHE)/rocksdb/$(ROCKSDB_VERSION)
 export ROCKSDB_STATIC ?= 1
@@ -60,10 +60,10 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(TOOLS)/target cargo
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
 	setup-test check e2e test-extended check-released unused python
 
-help: ## this list
+help: ## list the targets
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
 
-env: ## lines for the shell: the programs of `make build` in the PATH, and what cargo needs when it is called by hand
+env: ## print shell exports: the PATH for the built programs, and the variables for running cargo directly
 	@echo 'export PATH="$(BIN):$$PATH"'
 	@echo 'export CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)" ROCKSDB_LIB_DIR="$(ROCKSDB_LIB_DIR)" ROCKSDB_STATIC=$(ROCKSDB_STATIC)'
 
@@ -111,41 +111,41 @@ check-released: build ## open clusters that earlier releases wrote: make check-r
 $(TOOLS)/nextest-$(NEXTEST_VERSION)/bin/cargo-nextest:
 	$(call cargo-install,$(TOOLS)/nextest-$(NEXTEST_VERSION),cargo-nextest@$(NEXTEST_VERSION))
 
-vectors: setup-test ## hold what we send against the state's public schemas and samples, which are not shipped: make vectors DIR=<folder>
+vectors: setup-test ## validate outgoing messages against the state's public schemas and samples, which are not shipped: make vectors DIR=<folder>
 	@test -d "$(DIR)" || { echo "make vectors DIR=<folder with smev3-xsd, smev3-requests, qr and the schemas of kinds>" >&2; exit 2; }
 	cargo build $(WORKSPACE) --example vectors
 	$(BIN)/examples/vectors "$(DIR)"
 
-setup-drills: setup-test ## install what the drills that need root call
+setup-drills: setup-test ## install the tools for the drills that need root
 	@sh scripts/setup.sh drills
 
-prove: setup-drills build ## the whole proof: every mutant, 20,000 seeds, every drill (as root: some need it)
+prove: setup-drills build ## all fault tests: every mutant, 20,000 seeds, every drill (as root: some need it)
 	$(BIN)/okno-chaos mutants --drills
 	$(BIN)/okno-chaos sim --seeds 20000
 	$(BIN)/okno-chaos drill all --wait 10s --report $(CACHE)/report
 
-bench: dist ## Okno and etcd in turns: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 6 minutes
+bench: dist ## compare Okno with etcd: durable writes and linearizable reads at 1, 16, 64 and 256 clients; 6 minutes
 	@sh scripts/setup.sh bench
 	python3 scripts/bench.py $(DIST) versus
 
-bench-growth: dist ## p99 and memory with 100,000 and 1,000,000 cases on disk
+bench-growth: dist ## measure p99 and memory with 100,000 and 1,000,000 cases on disk
 	@sh scripts/setup.sh python
 	python3 scripts/bench.py $(DIST) growth
 
-bench-day: dist ## a large region's day in a quarter of an hour
+bench-day: dist ## replay a large region's day in 15 minutes
 	@sh scripts/setup.sh python
 	python3 scripts/bench.py $(DIST) day
 
-dist-measure: setup-test ## build the same programs and those that measure them
+dist-measure: setup-test ## build the shipped programs and the measurement tools, optimised
 	cargo build --locked --profile dist $(SHIPPED) -p okno-e2e -p okno-bench -p okno-runtime --bins --example call_next
 
-measure-operations: dist-measure ## what planned work, backups and restores cost: half an hour on a quiet machine
+measure-operations: dist-measure ## measure maintenance, backups and restores: 30 minutes on an idle host
 	sh scripts/measure-operations.sh $(DIST)
 
-measure-queues: dist-measure ## queues, boards, channels and timers: 40 minutes on a quiet machine
+measure-queues: dist-measure ## measure queues, boards, channels and timers: 40 minutes on an idle host
 	sh scripts/measure-queues-channels.sh $(DIST)
 
-measure-office: dist-measure ## an office behind a narrow or broken line: a quarter of an hour on a quiet machine, as root
+measure-office: dist-measure ## measure an office on a slow or broken link: 15 minutes on an idle host, as root
 	$(DIST)/measure office
 
 lint: setup deny unused python contracts links ## formatting, clippy, licences, unused dependencies, Python files, wire contracts and links
@@ -191,7 +191,7 @@ links: ## find dead links and anchors in the manuals, in the checkout and as pac
 	python3 -B -m unittest discover -q -s scripts -p test_manuals.py
 	python3 scripts/manuals.py check
 
-# Made aside and moved into place whole: an interrupted installation leaves nothing that looks finished.
+# The tool is installed in a temporary folder and then renamed, so an interrupted installation never looks complete.
 $(BUF):
 	@sh scripts/setup.sh python
 	rm -rf $(TOOLS)/buf-part
@@ -199,9 +199,9 @@ $(BUF):
 	$(TOOLS)/buf-part/bin/python3 -m pip install --quiet --disable-pip-version-check buf-bin==$(BUF_VERSION)
 	mv $(TOOLS)/buf-part $(TOOLS)/buf-$(BUF_VERSION)
 
-axe: $(AXE) ## what tests look at pages with: contrast, labels, headings
+axe: $(AXE) ## install axe-core, which checks the contrast, labels and headings of pages
 
-# As above. `npm pack` compares what it fetches with the registry's checksum, and runs nothing of it.
+# This also uses a temporary folder. `npm pack` verifies the registry's checksum and runs none of the package's code.
 $(AXE): | setup-test
 	rm -rf $(TOOLS)/axe-part
 	mkdir -p $(TOOLS)/axe-part
@@ -209,14 +209,14 @@ $(AXE): | setup-test
 	mv $(TOOLS)/axe-part/package $(TOOLS)/axe-core-$(AXE_VERSION)
 	rm -rf $(TOOLS)/axe-part
 
-record: build $(BUF) ## keep what a release writes and answers, on its commit: make record NAME=<short hash>
+record: build $(BUF) ## record a release's contract, data and responses, on its commit: make record NAME=<short hash>
 	BUF=$(BUF) BIN=$(BIN) sh scripts/record-release.sh $(NAME)
 
-deb: dist $(DEB) ## the Debian packages of a node and of an office's machine, in <target>/debian
+deb: dist $(DEB) ## build the Debian packages of the node and the office server, in <target>/debian
 	@sh scripts/setup.sh python
 	sh scripts/package.sh $(DIST) $(DEB)
 
-check-deb: deb ## install the packages in clean Debian roots and look at them (as root; needs debootstrap and a mirror)
+check-deb: deb ## install the packages in clean Debian roots and check them (as root; needs debootstrap and a mirror)
 	@sh scripts/setup.sh extended
 	sh scripts/check-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno_*.deb | head -n 1)
 	sh scripts/check-office-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno-office_*.deb | head -n 1)

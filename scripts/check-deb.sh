@@ -1,7 +1,7 @@
 #!/bin/sh
-# Installs the package in a clean Debian root, looks at what is there, upgrades it, and removes it again:
-# check-deb.sh FILE.deb [ROOT]. Needs root, debootstrap and a Debian mirror: MIRROR, else the one that apt of this machine
-# uses. ROOT, if given, is a root made before and is kept.
+# Installs the package in a clean Debian root, checks its files, upgrades it and removes it.
+# Usage: check-deb.sh FILE.deb [ROOT]. It needs root, debootstrap and a Debian mirror (MIRROR, by default the one that
+# this host's apt uses). ROOT is an existing Debian root, which is not deleted.
 set -eu
 deb="$1"
 . "$(dirname "$0")/clean-root.sh"
@@ -34,10 +34,10 @@ for file in /usr/bin/okno /usr/bin/oknoctl /usr/share/man/man1/okno.1.gz /usr/sh
 done
 [ -L "$root/etc/systemd/system/multi-user.target.wants/okno.service" ] || fail "the unit is not enabled"
 python3 "$(dirname "$0")/manuals.py" check "$root/usr/share/doc/okno" || fail "the manuals have dead links"
-# Every alert rule links a page that is there.
+# Every alert rule links to an existing page.
 sed -n 's/.*runbook_url: file:\/\///p' "$root/usr/share/doc/okno/prometheus/rules.yml" | sort -u |
     while read -r page; do [ -e "$root$page" ] || fail "$page is missing"; done
-# Completion scripts are what their shells read.
+# The completion scripts are valid shell code.
 bash -n "$root/usr/share/bash-completion/completions/okno" "$root/usr/share/bash-completion/completions/oknoctl" ||
     fail "the completion cannot be read by bash"
 # Every program reports the package's version, a commit and a feature level.
@@ -47,7 +47,7 @@ for program in okno oknoctl okno-https okno-notify okno-phone okno-signer okno-s
         fail "$program --version does not give version ${version%-*}, commit and feature level"
 done
 zcat "$root/usr/share/man/man1/okno-https.1.gz" | grep -q '^\.TH okno-https 1' || fail "okno-https(1) is no manual page"
-# The connector's example, as packaged, is good up to its certificates: the first of them is what is missing.
+# The connector's packaged example is valid, and fails only because its first certificate is missing.
 example=/usr/share/doc/okno/examples/egrn.toml
 if [ -e "$root$example.gz" ]; then zcat "$root$example.gz"; else cat "$root$example"; fi >"$root/tmp/egrn.toml" ||
     fail "the example of a connector is missing"
@@ -63,8 +63,8 @@ inside systemd-analyze verify --man=no /lib/systemd/system/okno.service /lib/sys
     /lib/systemd/system/okno-poweroff.path /lib/systemd/system/okno-signer.service || fail "systemd-analyze verify"
 inside systemd-analyze security --offline=true /lib/systemd/system/okno.service | tail -n 1
 
-# Settings that were edited outlive the same package installed again, a newer one with another example, and a removal. The
-# link that enables the unit stays as the operator left it.
+# Edited settings survive a reinstallation, an upgrade with a different example, and a removal. The link that enables
+# the unit stays as the operator left it.
 echo '# edited by hand' >>"$root/etc/okno/okno.toml"
 rm "$root/etc/systemd/system/multi-user.target.wants/okno.service"
 inside dpkg -i /tmp/okno.deb
@@ -92,7 +92,7 @@ inside dpkg --remove okno && inside dpkg --force-confold -i /tmp/okno.deb
 [ ! -L "$root/etc/systemd/system/okno.service" ] || fail "removed and installed, the unit is masked"
 rm -rf "$newer" "$root/tmp/newer.deb"
 
-# A node can be made and its data outlive the package.
+# A node can be initialised, and its data survives removal of the package.
 inside install -d -m 0700 -o okno -g okno /var/lib/okno/node
 inside setpriv --reuid okno --regid okno --clear-groups okno init --dir /var/lib/okno/node \
     --cluster-id 0198c0de-0000-7000-8000-000000000001 --node-id 1 --members 1=localhost:7401

@@ -1,5 +1,5 @@
 #!/bin/sh
-# As check-deb.sh, for the package of an office's machine: check-office-deb.sh FILE.deb [ROOT].
+# Checks the office server's package like check-deb.sh. Usage: check-office-deb.sh FILE.deb [ROOT].
 set -eu
 deb="$1"
 . "$(dirname "$0")/clean-root.sh"
@@ -24,15 +24,15 @@ done
 python3 "$(dirname "$0")/manuals.py" check "$root/usr/share/doc/okno-office" || fail "the manuals have dead links"
 [ -L "$link" ] || fail "the unit is not enabled"
 inside okno-office --version
-# The settings, as packaged and as the service user reads them, are good up to their certificates.
+# The service user can read the packaged settings, which are valid except for the missing certificates.
 status=0
 said="$(inside setpriv --reuid okno-office --regid okno-office --clear-groups okno-office check 2>&1)" || status=$?
 [ "$status" = 1 ] && echo "$said" | grep -q '/etc/okno-office/tls/.*No such file' || fail "check: status $status: $said"
-# It only warns of a key that it does not know.
+# systemd only warns about an unknown key, so its output is checked.
 said="$(inside systemd-analyze verify --man=no $unit 2>&1)" && ! echo "$said" | grep -q okno-office || fail "the unit: $said"
 inside systemd-analyze security --offline=true $unit | tail -n 1
 
-# Settings, data and an operator's choice outlive the package installed again; data and keys outlive a purge.
+# Settings, data and the operator's choice survive a reinstallation. Data and keys survive a purge.
 echo '# edited by hand' >>"$root$settings"
 echo 'not told yet' >"$root/var/lib/okno-office/store.sealed"
 rm "$link"

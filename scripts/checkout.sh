@@ -1,16 +1,14 @@
 #!/bin/sh
-# Cargo tells changed sources by their times and takes the same crate of two clones for one. With one target folder for all
-# clones, a clone that was not touched since another one built would run the other's binaries, with the other's paths in them.
-# So the folder notes who built in it last, and a clone that comes back has its sources built anew.
-# For clones that are used one after the other: two that build at once still get into each other's way, and so does who calls
-# cargo without this.
+# Cargo detects changes by modification time and treats the same crate in two clones as one. With a shared target folder,
+# a clone could therefore run another clone's binaries, which contain that clone's paths. This script records which clone
+# built last, and forces a rebuild when the clone changes. It does not protect concurrent builds or direct calls of cargo.
 # Usage: checkout.sh TARGET_FOLDER, at the root of the clone.
 set -eu
 
 note=$1/last-clone
 here=$(pwd -P)
 built=""
-# Every profile has a folder of its own; cargo keeps its fingerprints there.
+# Cargo stores fingerprints in each profile's folder.
 for fingerprints in "$1"/*/.fingerprint; do
     [ ! -d "$fingerprints" ] || built=yes
 done

@@ -1,5 +1,5 @@
-# Read by the checks of packages, whose arguments are FILE.deb [ROOT]: makes a clean Debian root unless one is given, and
-# defines `root`, `inside` and `fail`.
+# The package checks source this file; their arguments are FILE.deb [ROOT]. It creates a clean Debian root unless one is
+# given, and defines `root`, `inside` and `fail`.
 mirror="${MIRROR:-$(apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Codename: bookworm' 2>/dev/null |
     head -n 1)}"
 mirror="${mirror:-http://deb.debian.org/debian}"
@@ -13,7 +13,7 @@ else
         exit 1
     }
     rm -f "$root.log"
-    # As a machine's is: the service user must come in.
+    # The service user must be able to enter the root, as on a real host.
     chmod 0755 "$root"
 fi
 fail() { echo "check-deb: $*" >&2; exit 1; }

@@ -1,8 +1,8 @@
 #!/bin/sh
-# Measures what operating costs, for docs/operator/operations.md: leadership handed over, a rolling restart, a member's machine
-# replaced, mains lost to the notice at a workstation; then backup, verification and restore of CASES cases (1,000,000),
-# and a restore of 2,000 MB of files.
-# One JSON object each. Needs a quiet machine, Debian's nut-server, some 10 GB in TMPDIR and about half an hour.
+# Measures operations for docs/operator/operations.md: a leadership transfer, a rolling restart, replacing a member's host,
+# and the time from a power loss to the notice at a workstation; then backup, verification and restore of CASES cases
+# (1,000,000), and a restore of 2,000 MB of files.
+# Each prints one JSON object. The script needs an idle host, Debian's nut-server, about 10 GB in TMPDIR and 30 minutes.
 #   scripts/measure-operations.sh BINARIES [CASES]      make measure-operations builds them
 set -eu
 bin=$1

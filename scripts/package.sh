@@ -1,6 +1,6 @@
 #!/bin/sh
-# Makes the Debian packages from programs that are there: package.sh BIN_DIR CARGO_DEB. BIN_DIR is the folder of the profile
-# `dist`, which node/server/Cargo.toml and node/office/Cargo.toml name. The packages land in $CARGO_TARGET_DIR/debian.
+# Builds the Debian packages from compiled programs: package.sh BIN_DIR CARGO_DEB. BIN_DIR is the folder of the profile
+# `dist`, which node/server/Cargo.toml and node/office/Cargo.toml name. The packages are written to $CARGO_TARGET_DIR/debian.
 set -eu
 bin="$1"
 cargo_deb="$2"

@@ -1,7 +1,7 @@
 #!/bin/sh
-# Keeps what a release writes and answers, for later ones to be tested with (tests/e2e/tests/releases/released.rs): its contracts in
-# proto/released/NAME.binpb, a small data directory and the answers on it in tests/data/released/NAME. Nothing of it is ever
-# changed. Usage, on the commit that is released: make record NAME=<its short hash>
+# Records a release for the compatibility tests (tests/e2e/tests/releases/released.rs): its contracts in
+# proto/released/NAME.binpb, and a small data directory with the responses to queries on it in tests/data/released/NAME.
+# A recording never changes. Usage, on the released commit: make record NAME=<its short hash>
 #
 # Environment: BUF (the program), BIN (the folder of the built programs), OKNO_BIN (the release's `okno`, if it is another
 # commit's; its contracts must then be there already). An argument after the name goes to the program record-release.

@@ -13,7 +13,7 @@
 //!
 //! Membership changes one node at a time (`core::change`). The log is truncated (`core::retention`), and a
 //! member that lacks truncated entries is sent a snapshot of the database (`core::snapshots`,
-//! `shell::copies`, `transport::copy`).
+//! `shell::snapshots`, `transport::snapshot`).
 
 #![deny(
     clippy::iter_over_hash_type,

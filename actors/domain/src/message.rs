@@ -76,7 +76,7 @@ pub enum Message {
     /// it.
     TransferReport(Box<transfer::Report>),
     /// Office sync state → case, queue, draft or account: an action that the office performed on it offline.
-    /// It is passed to `Entity::retell` instead of `receive`. Answered by [`Message::Replayed`].
+    /// It is passed to `Entity::replay` instead of `receive`. Answered by [`Message::Replayed`].
     #[serde(rename = "Told")]
     Synced(Arc<office_sync::Entry>),
     /// Confirms that an offline action was replayed. It includes the conflict if a person has to review it.

@@ -16,11 +16,11 @@ pub enum Fault {
     CallUnbounded,
     /// A lease expiry is accepted regardless of which leader's clock reported it (`channel::work`).
     HeedFormerClock,
-    /// Journal entries that were already synced are forwarded again (`outpost::telling`).
+    /// Journal entries that were already synced are forwarded again (`office_sync::sync`).
     IgnoreCursor,
-    /// The hall returns to the cluster before all entities have answered (`outpost::telling`).
+    /// The hall returns to the cluster before all entities have answered (`office_sync::sync`).
     ReuniteUnsettled,
-    /// An abandoned office server is treated as admitted (`outpost::machines`).
+    /// An abandoned office server is treated as admitted (`office_sync::servers`).
     HeedGivenUp,
 }
 

@@ -4,7 +4,7 @@
 //! A missing optional text is an empty string. Identifiers are stored as entered, and [`applicant_key`]
 //! compares only their letters and digits. Validation is in `crate::validators` and `crate::case::check`.
 //!
-//! `fields` maps an applicant to form fields, and `found` builds the keys for searching by name.
+//! `fields` maps an applicant to form fields, and `search` builds the keys for searching by name.
 
 mod fields;
 mod search;

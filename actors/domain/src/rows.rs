@@ -35,7 +35,7 @@ pub enum Table {
     /// Unfinished cases by assigned officer. Key: officer ‖ opening time.
     CaseByOfficer = 8,
     /// Stored bodies. Key: body number. This is the only table whose rows have a value: the body as sent or
-    /// received, with its SHA-256 (R-I2). See [`crate::entity::Kept`].
+    /// received, with its SHA-256 (R-I2). See [`crate::entity::BodyWrite`].
     Body = 32,
     /// A channel's dead letters. Key: time of dead-lettering ‖ sequence.
     ChannelDead = 33,
@@ -67,7 +67,7 @@ pub enum Table {
     /// Guides that have a text. Key: guide id.
     Guide = 64,
     /// Quality ratings by day. Key: office ‖ day ‖ the five scores ‖ status ‖ service. See
-    /// [`crate::mark::Listed`].
+    /// [`crate::rating::RatingRow`].
     MarkByDay = 80,
     /// Accounts linked to ESIA. Key: the person's ESIA id.
     AccountByEsia = 96,

@@ -57,7 +57,7 @@ pub enum RecordKind {
     SystemReply,
     /// A power event: [`crate::sys::PowerNote`].
     PowerNote,
-    /// A payload stored beside an entity (`okno_domain::entity::Kept`): its SHA-256, then the unmodified
+    /// A payload stored beside an entity (`okno_domain::entity::BodyWrite`): its SHA-256, then the unmodified
     /// bytes.
     Body,
 }
@@ -242,7 +242,7 @@ pub const WIRE_FORM_ATTENDANCE: u8 = 4;
 pub const WIRE_FORM_MEMBERS: u8 = 5;
 
 /// The format in which nodes report contacts with office servers to the leader, from feature level 8 on: this
-/// byte, then a list of [`crate::office::Heard`] in format 1. The node handles it, not the gateway.
+/// byte, then a list of [`crate::office::Contact`] in format 1. The node handles it, not the gateway.
 pub const WIRE_FORM_OFFICES: u8 = 7;
 
 /// Prepends trace context to the output of [`encode_wire`]. A trace that is empty or longer than 255 bytes is

@@ -3,7 +3,7 @@
 //!
 //! The file entity, its commits and timer, and the rules for when a file may be committed and a replica
 //! deleted ([`okno_runtime::files`]) are production code. The transfer is simulated, because production
-//! performs it in tasks of `okno-node`: a replica is just an id and a synced flag, and it can cross any link
+//! performs it in tasks of `okno-api`: a replica is just an id and a synced flag, and it can cross any link
 //! that is not cut.
 //!
 //! Checked invariants:

@@ -439,9 +439,9 @@ impl ReportRequest<'_> {
         cells
     }
 
-    /// Drills down into a column (see [`Definition::opening`]): returns up to `limit` of the facts in the row
-    /// with these `keys`, after skipping `skip`. Empty `keys` select the total. For a share, only the facts
-    /// in its numerator are returned.
+    /// Drills down into a column (see [`Definition::drill_down_column`]): returns up to `limit` of the
+    /// facts in the row with these `keys`, after skipping `skip`. Empty `keys` select the total.
+    /// For a share, only the facts in its numerator are returned.
     pub fn drill_down(
         mut self,
         view: &View,

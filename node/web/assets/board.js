@@ -1,9 +1,9 @@
-// A hall board's voice: a chime, then the words, one call after another. Browsers stay silent until somebody has touched the page.
+// Announces calls on a hall board in turn: a chime, then speech. Browsers play no sound until the user touches the page.
 'use strict';
 {
   const button = document.getElementById('sound');
   const audio = new AudioContext();
-  /** What is to be said now, and what of it was said, by its name. */
+  /** The current calls, and the names of those announced. */
   let calls = [];
   let said = new Set();
   let speaking = false;
@@ -24,12 +24,12 @@
   });
 
   const say = (words) => new Promise((done) => {
-    // The browser's own voices come first: others need the internet.
+    // Local voices are preferred: others need the internet.
     const voices = speechSynthesis.getVoices().filter((voice) => voice.lang.startsWith('ru'));
     const voice = voices.find((own) => own.localService) || voices[0];
     if (!voice) return done();
     const speech = Object.assign(new SpeechSynthesisUtterance(words), { voice, lang: voice.lang, rate: .9 });
-    // Some browsers lose the end of a speech; the next call must not wait for it.
+    // Some browsers lose the end event, which must not block the next call.
     const lost = setTimeout(() => { speechSynthesis.cancel(); done(); }, 10000);
     speech.onend = speech.onerror = () => { clearTimeout(lost); done(); };
     speechSynthesis.speak(speech);

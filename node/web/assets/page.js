@@ -1,19 +1,19 @@
-// What pages do beyond links and forms: they go on when a node dies, keep what is typed, and show what changes.
-// Everything works on attributes that the pages carry; docs/operator/pages.md lists them.
+// Enhances links and forms with failover between nodes, autosave and live updates.
+// Attributes in the pages control it; docs/contributor/web-pages.md lists them.
 'use strict';
 
 const $ = (selector, within = document) => within.querySelector(selector);
 const quiet = { 'okno-quiet': '1' };
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
-// ---- Going from page to page without losing the open connection ----
+// ---- Navigation that preserves the open connection ----
 
-/** Shows an answer's page in place of this one. */
+/** Replaces this page with the one in a response. */
 function show(html, path, push) {
   const page = new DOMParser().parseFromString(html, 'text/html');
   const main = $('main', page);
   const version = (of) => $('link', of).getAttribute('href') + $('script', of).getAttribute('src');
-  // Newer pages come with their own style and script. The answer to a form is shown all the same: it may not come twice.
+  // A newer page needs its own style and script. A form's response is still shown, as it may not be repeatable.
   const newer = main && push && version(page) !== version(document);
   if (!main || newer || page.body.className !== document.body.className || page.body.dataset.live !== document.body.dataset.live) {
     location.assign(path);
@@ -34,7 +34,7 @@ function show(html, path, push) {
   else main.focus({ preventScroll: true });
 }
 
-/** Asks until somebody answers: the worker turns to other nodes, and a new leader is there within a second or two. */
+/** Retries a request: the worker tries other nodes, and a new leader is elected within a second or two. */
 async function ask(path, options = {}) {
   for (let tries = 0; ; tries++) {
     try {
@@ -48,7 +48,7 @@ async function ask(path, options = {}) {
   }
 }
 
-/** Counts what people do: an answer that comes after the next tap is not shown. */
+/** Counts user actions, to drop a response that arrives after the next one. */
 let turn = 0;
 
 async function go(path, push = true) {
@@ -76,7 +76,7 @@ document.addEventListener('click', (event) => {
 
 // ---- Forms ----
 
-/** What is wrong, above the form, and beside its fields; the form itself stays as it was typed. */
+/** Shows errors above the form and beside its fields, preserving the input. */
 function trouble(form, words) {
   $('#trouble')?.remove();
   form.querySelectorAll('[aria-invalid]').forEach((field) => field.removeAttribute('aria-invalid'));
@@ -92,7 +92,7 @@ function trouble(form, words) {
     field.after(beside);
     note.remove();
   }
-  // A form of the strip is redrawn at any time: what it has to say stands above the page.
+  // A form in the strip can be redrawn at any time, so its errors go above the page.
   const place = form.closest('main') ? form : $('main').firstElementChild;
   if (words.textContent.trim()) place.before(words);
   ($('[aria-invalid]', form) || words).focus();
@@ -100,8 +100,8 @@ function trouble(form, words) {
 }
 
 /**
- * What the visitor at a kiosk has asked for, with the ids of the requests. The same choice again within a minute, after going back or
- * after a reload before the answer, is the same tap, and gets the same ticket. The next visitor begins anew.
+ * A kiosk visitor's choices, with their request ids. Repeating a choice within a minute, after going back or reloading
+ * before the response, reuses the id and gets the same ticket. The next visitor starts with none.
  */
 let taps = JSON.parse(sessionStorage.getItem('taps') || '{}');
 
@@ -120,7 +120,7 @@ async function send(form, button) {
   form.dataset.busy = '1';
   turn++;
   form.setAttribute('aria-busy', 'true');
-  // A draft's own form says all that was typed in it; what was sent before must not come after it.
+  // A draft form submits all its input, so no earlier autosave may arrive after it.
   if (form.dataset.draft) forget(form);
   await keepNow();
   let done = false;
@@ -131,13 +131,13 @@ async function send(form, button) {
     if (document.body.classList.contains('kiosk') && fields.has('request')) tap(form, fields);
     const answer = await ask(form.getAttribute('action'), { method: 'POST', body: fields });
     if (answer.status < 500) sessionStorage.removeItem('taps');
-    // What was refused is asked anew.
+    // A refused choice needs a new id.
     if (answer.status === 422) taps = {};
     online(true);
     const on = answer.headers.get('okno-location');
     if (on) {
       done = true;
-      // What was done from a menu is done.
+      // A completed action closes its menu.
       form.closest('.menu')?.removeAttribute('open');
       // Another sign-in begins with a fresh page, whatever was open before.
       return on.startsWith('/sign-in') || form.action.endsWith('/sign-in') ? location.assign(on) : await go(on);
@@ -146,13 +146,13 @@ async function send(form, button) {
     if (answer.ok) return show(html, location.pathname + location.search, false);
     if (answer.status === 401) return signIn(() => send(form, button));
     trouble(form, $('#trouble', new DOMParser().parseFromString(html, 'text/html')));
-    // What was refused can be put right and sent again: as something new.
+    // A corrected form is sent as a new request.
     const request = form.elements.request;
     if (answer.status === 422 && request) request.value = newId();
   } finally {
     form.removeAttribute('aria-busy');
     if (done && form.closest('#strip')) {
-      // It is drawn anew in a moment: a key pressed twice must not find the old buttons.
+      // The strip is about to be redrawn: a second key press must not hit the old buttons.
       later.delete('strip');
       setTimeout(() => delete form.dataset.busy, 1500);
     } else {
@@ -180,10 +180,10 @@ document.addEventListener('submit', (event) => {
   send(form, event.submitter);
 });
 
-/** What goes on when somebody has signed in again; `null`: nobody needs to. */
+/** Callbacks to run after sign-in, or `null` if none is in progress. */
 let waiting = null;
 
-/** The session ended while somebody worked: the password is asked for over the page, which then goes on. */
+/** Prompts for the password in a dialog when the session has ended, then resumes. */
 async function signIn(then) {
   if (waiting) return waiting.push(then);
   waiting = [then];
@@ -218,11 +218,11 @@ document.addEventListener('keydown', (event) => {
   const button = plain && /^F\d+$/.test(event.code) && $(`[data-key="${event.code}"]`);
   if (button) {
     event.preventDefault();
-    // Held down, it would do the next thing as well.
+    // A held key would also trigger the next action.
     if (!event.repeat) button.click();
     return;
   }
-  // A key of the desk that has nothing to do now must not open a menu of the browser.
+  // An unused desk key must not open a browser menu.
   if (plain && /^F([2468]|9|10)$/.test(event.code) && $('#strip')) return event.preventDefault();
   const menu = event.key === 'Escape' && $('.menu[open]');
   if (menu) {
@@ -243,7 +243,7 @@ document.addEventListener('keydown', (event) => {
   fields[fields.indexOf(event.target) + 1]?.focus();
 });
 
-/** A menu closes when somebody goes on elsewhere. */
+/** A click outside a menu closes it. */
 document.addEventListener('click', (event) => {
   for (const menu of document.querySelectorAll('.menu[open]')) if (!menu.contains(event.target)) menu.open = false;
 });
@@ -257,7 +257,7 @@ document.addEventListener('click', (event) => {
   field.dispatchEvent(new Event('input', { bubbles: true }));
 });
 
-// ---- What is typed is kept in the cluster ----
+// ---- Autosave to the cluster ----
 
 const kept = new Map();
 
@@ -280,13 +280,13 @@ function save(form) {
   saving = fetch(form.dataset.draft, { method: 'POST', body: fields, headers: quiet, keepalive: true })
     .then((answer) => {
       if (answer.status === 503) again();
-      // Signed out elsewhere: what is typed must not be lost in silence.
+      // The session ended elsewhere: input must not be lost silently.
       if (answer.status === 401) signIn(again);
     }, again);
   return saving;
 }
 
-/** Before the page changes: what was typed in the last moment is on its way, and has a second to arrive. */
+/** Sends unsaved input before navigation, and waits up to a second for it. */
 function keepNow() {
   [...kept.keys()].forEach(save);
   return Promise.race([saving, pause(1000)]);
@@ -298,11 +298,11 @@ document.addEventListener('input', (event) => {
 });
 document.addEventListener('visibilitychange', () => document.visibilityState === 'hidden' && keepNow());
 
-// ---- Lists that follow what is typed, and forms that fill in the rest ----
+// ---- Incremental search and autofill ----
 
 const asking = new Map();
 
-/** `data-find="/path"` asks for a part of a page with the field's value, and shows it in the element that `data-into` names. */
+/** `data-find="/path"` requests a fragment for the field's value, and shows it in the element that `data-into` names. */
 document.addEventListener('input', (event) => {
   const field = event.target;
   if (!field.dataset.find) return;
@@ -312,15 +312,15 @@ document.addEventListener('input', (event) => {
     const query = new URLSearchParams({ [field.name]: typed });
     const answer = await ask(`${field.dataset.find}?${query}`);
     const html = await answer.text();
-    // 204: nothing to say yet. A scanner's Enter may have led to another page meanwhile.
+    // 204 means no result yet. A scanner's Enter may have opened another page meanwhile.
     if (answer.status !== 200 || field.value !== typed || !field.isConnected) return;
     tell($(field.dataset.into), html);
-    // Who goes back from what was found finds the list again.
+    // Going back from a result restores the list.
     if (field.form?.method === 'get') history.replaceState(null, '', `${field.form.getAttribute('action')}?${query}`);
   }, 150));
 });
 
-/** `data-narrow="#list"` leaves those children of the element in sight that have all the words typed. */
+/** `data-narrow="#list"` shows only the children that contain all typed words. */
 document.addEventListener('input', (event) => {
   const list = event.target.dataset.narrow;
   if (!list) return;
@@ -332,11 +332,11 @@ document.addEventListener('input', (event) => {
 /** `data-print-now`: a button that prints the page. */
 document.addEventListener('click', (event) => { if (event.target.closest('[data-print-now]')) printNow(); });
 
-/** `data-sheet`: a printed form, which is written into the frame's own empty document. Says whether all its pictures are there. */
+/** Writes the printed form in `data-sheet` into the frame's empty document. Returns true if all its images loaded. */
 async function lay(frame) {
   for (let tries = 0; frame.isConnected && tries < 20; tries++) {
     await new Promise((loaded) => { frame.onload = loaded; frame.src = frame.dataset.frame; });
-    // What a browser shows when nobody answered is not ours to write into.
+    // The browser's own error page is not writable.
     const paper = frame.contentDocument;
     if (!paper) { await pause(500); continue; }
     paper.open();
@@ -345,7 +345,7 @@ async function lay(frame) {
     const fit = () => { frame.style.height = `${paper.documentElement.offsetHeight + 24}px`; };
     fit();
     frame.contentWindow.addEventListener('resize', fit);
-    // Pages of a scan are drawn a few at a time: those that were turned away are asked for again, one by one.
+    // The server renders few scan pages at a time, so rejected ones are retried one by one.
     for (const picture of paper.querySelectorAll('img[src^="/"]')) {
       for (let again = 0; !await picture.decode().then(() => true, () => false); again++) {
         if (again > 3 || !frame.isConnected) return false;
@@ -374,7 +374,7 @@ addEventListener('keydown', (event) => {
   printNow();
 });
 
-/** Shows an answer, which may fill in fields: `<input type="hidden" data-fill="name" value="…">`. What somebody has typed stays; what the last answer filled in goes. */
+/** Shows a response, which may fill in fields: `<input type="hidden" data-fill="name" value="…">`. User input stays; earlier autofill is cleared. */
 function tell(place, html) {
   const form = place.closest('form');
   const told = () => [...place.querySelectorAll('[data-fill]')].map((one) => [form.elements[one.dataset.fill], one.value]);
@@ -387,9 +387,9 @@ function tell(place, html) {
 
 document.addEventListener('input', (event) => event.target.classList.remove('filled'));
 
-// ---- What changes by itself ----
+// ---- Live updates ----
 
-/** `data-refresh="/path"`: the element's content is asked for every ten seconds. */
+/** `data-refresh="/path"` reloads the element's content every ten seconds. */
 async function refresh() {
   if (document.visibilityState !== 'visible') return;
   for (const part of document.querySelectorAll('[data-refresh]')) {
@@ -400,7 +400,7 @@ async function refresh() {
 }
 setInterval(refresh, 10000);
 
-/** `data-follow="/path"`: the element's content is asked for while something in it is `data-awaited`: soon at first, then ever more rarely. */
+/** `data-follow="/path"` polls for the element's content, with back-off, while it contains `data-awaited`. */
 async function follow(part) {
   if (!$('[data-awaited]', part)) return;
   for (let wait = 500; $('[data-awaited]', part); wait = Math.min(wait * 1.3, 15000)) {
@@ -412,7 +412,7 @@ async function follow(part) {
     const html = answer?.ok && await answer.text().catch(() => {});
     if (html && part.isConnected) put(part.id, html);
   }
-  // `data-then-page`: the rest of the page has changed, too. It is shown anew, unless somebody works in it.
+  // `data-then-page` also reloads the rest of the page, unless the user is working in it.
   const typed = [...document.querySelectorAll('main input, main textarea')].some((field) => field.value !== field.defaultValue);
   if (!part.isConnected || !part.hasAttribute('data-then-page') || typed || $('main [aria-busy]')) return;
   const top = scrollY;
@@ -428,13 +428,13 @@ function online(yes) {
   if (words) words.hidden = yes;
 }
 
-/** Parts that somebody works in, by their ids, with what they will show then. */
+/** Deferred content for parts that are in use, by id. */
 const later = new Map();
 
-/** Shows a part anew; but what somebody is filling in, pressing or sending at this moment, stays until they are done. */
+/** Updates a part. The update is deferred while the user fills in, presses or submits something in it. */
 function put(place, html) {
   const part = document.getElementById(place);
-  // A screen reader would say the same once more.
+  // A screen reader would repeat the text.
   if (!part || (part.getAttribute('role') === 'status' && part.innerHTML === html)) return;
   const at = part.contains(document.activeElement) && document.activeElement;
   const typing = at && at.closest('form')?.querySelector('input:not([type=hidden]), select, textarea');
@@ -483,17 +483,17 @@ async function connect(place = 0) {
   own.onclose = () => { clearTimeout(slow); onward(own); };
 }
 
-/** Goes on at the next node. A connection that was cut without a word would take minutes to end by itself. */
+/** Moves to the next node. A silently dropped connection would take minutes to time out. */
 function onward(lost) {
   // Without a session there is nothing to connect for.
   if (socket !== lost || lost.left || waiting) return;
   lost.left = true;
-  // Moving takes a moment that nobody needs to hear of.
+  // A quick failover is not reported to the user.
   setTimeout(() => { if (socket.readyState !== 1) online(false); }, 1500);
   setTimeout(() => { if (socket === lost) connect(lost.next); }, lost.next < 4 ? 50 : 1000);
 }
 
-/** Has the server draw the page's parts anew: what was done may have changed them. It always answers. */
+/** Requests fresh parts, which an action may have changed. The server always responds. */
 function redraw() {
   const own = socket;
   if (own?.readyState !== 1) return;
@@ -524,7 +524,7 @@ setInterval(() => {
   if (socket?.readyState === 1 && Date.now() - heard > 9000) onward(socket);
 }, 1000);
 
-/** A page, or its middle, has been shown. */
+/** Initialises newly displayed content. */
 function began(main) {
   const frame = $('[data-sheet]', main);
   if (frame) frame.laid = lay(frame);
@@ -533,7 +533,7 @@ function began(main) {
   stay();
 }
 
-/** Kiosks go back to their first page when the visitor has left: nothing was touched for a while, and no answer is awaited. */
+/** Returns a kiosk to its first page when it is idle and no response is pending. */
 function stay() {
   clearTimeout(stay.timer);
   const back = $('[data-back]');

@@ -1,15 +1,15 @@
 
 // ---- Signing by the CryptoPro browser plug-in (docs/administrator/signatures.md) ----
 //
-// The plug-in's extension brings its own script. We load that as its makers' loader does, which is not ours to ship. The signature
-// becomes the file of the form's field, so that it goes the way of one that was chosen by hand.
+// The plug-in's extension has its own script. We load it as the vendor's loader does, which we may not ship. The signature
+// becomes the file of the form's field, and is uploaded like a file chosen by hand.
 
-/** Of Manifest V3, of V2, and that for Opera and Yandex Browser. */
+/** Extension ids: Manifest V3, V2, and Opera or Yandex. */
 const CADES_EXTENSIONS = ['pfhgbfnnjiafkhfdkmpiflachepdcjod', 'iifchhfnnmpdbibifmljnfjhpififfog', 'epebfcehmdedogndhlcacafjaacknbcm'];
 const CADES = { CURRENT_USER: 2, MOST_ALLOWED: 2, BASE64_TO_BINARY: 1, BES: 1 };
-/** The plug-in's number of the digest for each kind of key. */
+/** The plug-in's digest id for each key algorithm. */
 const CADES_DIGESTS = { '1.2.643.7.1.1.1.1': 101, '1.2.643.7.1.1.1.2': 102 };
-/** Bytes that are handed to the plug-in at once. */
+/** Bytes passed to the plug-in per call. */
 const CADES_PIECE = 3 * 128 * 1024;
 const CADES_SILENT_MS = 4000;
 let cades;
@@ -24,7 +24,7 @@ async function findPlugIn() {
     'The CryptoPro browser plug-in does not answer: it is not installed, or its extension is off. You can sign the file in another program and choose the signature below.',
   ));
   let found;
-  // What the extension's script expects to find.
+  // The extension's script expects this object.
   window.cadesplugin = {
     LOG_LEVEL_DEBUG: 4, LOG_LEVEL_INFO: 2, LOG_LEVEL_ERROR: 1, current_log_level: 1, JSModuleVersion: '2.1.1',
     set(object) { found = object; },
@@ -54,7 +54,7 @@ async function findPlugIn() {
   return found;
 }
 
-/** Those of GOST with a key that have not run out, by their thumbprints. */
+/** Returns unexpired GOST certificates with a key, by thumbprint. */
 async function ownCertificates() {
   const store = await cades.CreateObjectAsync('CAdESCOM.Store');
   await store.Open(CADES.CURRENT_USER, 'My', CADES.MOST_ALLOWED);
@@ -86,7 +86,7 @@ async function signBytes(bytes, { certificate, digest }) {
   return (await cades.CreateObjectAsync('CAdESCOM.CadesSignedData')).SignHash(hashed, signer, CADES.BES);
 }
 
-/** `undefined`: there are several, and the form now asks which. */
+/** Returns `undefined` if the user must first choose one. */
 function chooseCertificate(form, button, usable) {
   if (!usable.size) throw new Error(words('Нет действующего сертификата с ключом. Вставьте носитель и нажмите кнопку снова.', 'There is no valid certificate with a key. Plug in your token and press the button again.'));
   const picked = usable.size === 1 ? [...usable.values()][0] : usable.get($('select', form)?.value);
@@ -99,10 +99,10 @@ function chooseCertificate(form, button, usable) {
   select.focus();
 }
 
-/** The very bytes that the page names, or nothing. */
+/** Returns exactly the bytes that the page names, or throws. */
 async function bytesToSign(form) {
   const { href } = $('#to-sign');
-  // A text stands in its link, which the page's policy lets nobody fetch.
+  // Text is embedded in its link, which the page's policy forbids fetching.
   const answer = href.startsWith('data:') ? new Response(decodeURIComponent(href.split(',')[1])) : await fetch(href, { headers: quiet }).catch(() => {});
   if (!answer?.ok) throw new Error(words('Файл для подписи не загрузился. Обновите страницу и попробуйте ещё раз.', 'The file to sign did not come. Reload the page and try again.'));
   const bytes = new Uint8Array(await answer.arrayBuffer());
@@ -128,7 +128,7 @@ document.addEventListener('click', async (event) => {
     form.elements.certificate.dispatchEvent(new Event('change', { bubbles: true }));
     form.requestSubmit();
   } catch (error) {
-    // The plug-in's own failures are plain objects or texts, in the language of its machine.
+    // The plug-in throws plain objects or strings, in its host's language.
     const text = error instanceof Error ? error.message : `${words('КриптоПро сообщает', 'CryptoPro says')}: ${error?.message ?? error}`;
     trouble(form, Object.assign(element('p', text), { id: 'trouble', role: 'alert', tabIndex: -1 }));
   } finally {

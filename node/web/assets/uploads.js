@@ -1,29 +1,29 @@
 
-// ---- Uploads, behind the officer's work (docs/administrator/scans.md) ----
+// ---- Background uploads (docs/administrator/scans.md) ----
 //
-// One file at a time and one piece at a time, each so small that whatever else the page sends waits a moment at most. Pages change
-// without a reload, so uploads go on. Nothing is kept in the browser: after a reload the same file, chosen again, goes on where it stopped.
+// Files upload one at a time, in chunks small enough not to delay other requests. Navigation does not reload the page, so uploads
+// continue. The browser stores nothing: after a reload, choosing the same file again resumes its upload.
 
 document.documentElement.classList.add('scripted');
 
-/** How long a piece should be on the line, and its bounds in bytes. */
+/** A chunk's target transfer time, and its size bounds in bytes. */
 const PIECE_MS = 300;
 const PIECE_MIN = 8 * 1024;
 const PIECE_MAX = 256 * 1024;
-/** An upload that has not moved for so long says why. */
+/** An upload stalled for this long shows the reason. */
 const SILENT_MS = 5000;
-/** Files that are chosen at once. */
+/** The most files in one selection. */
 const CHOSEN_MAX = 100;
 const words = (russian, english) => (document.documentElement.lang === 'en' ? english : russian);
 const element = (tag, text = '') => Object.assign(document.createElement(tag), { textContent: text });
 
-/** Choices that are not done yet: `{ of, done }`. */
+/** Unfinished selections: `{ of, done }`. */
 const choices = new Set();
-/** What each field of a form that waits has chosen: `{ line, done }`. */
+/** The selection in each field of a waiting form: `{ line, done }`. */
 const chosen = new WeakMap();
 let queue = Promise.resolve();
 
-/** A line in the corner of the window, outside what changes from page to page. */
+/** Adds a progress row in the corner of the window, which survives navigation. */
 function uploadLine(name) {
   let tray = $('#uploads');
   if (!tray) {
@@ -63,7 +63,7 @@ function whyItWaits(answer, reason = '') {
   return `${why} ${words('Загрузка продолжится сама. Её можно отменить и добавить скан позже, на странице дела.', 'The upload goes on by itself. You can cancel it and add the scan later, on the page of the case.')}`;
 }
 
-/** Sends until it is taken or refused, however long the line or the cluster is away. */
+/** Retries until accepted or refused, however long the link or cluster is down. */
 async function post(path, body, line) {
   for (let tries = 0, began = Date.now(); !line.cancelled; tries++) {
     const answer = await fetch(path, { method: 'POST', body, headers: quiet }).catch(() => {});
@@ -96,7 +96,7 @@ async function upload(file, line) {
   const about = new URLSearchParams({ sha256, size: file.size, name: file.name });
   const piece = async (offset, length) => (await post(`/files/uploads/piece?${about}&offset=${offset}`, bytes.slice(offset, offset + length), line)).json();
   for (let length = PIECE_MIN, tries = 0; ; tries++) {
-    // The node says where to go on; another node has nothing, and says 0.
+    // The node returns the offset to resume from; another node returns 0.
     let offset = await piece(0, 0);
     while (offset < file.size) {
       line.bar.value = line.behind + offset;
@@ -114,7 +114,7 @@ async function upload(file, line) {
   }
 }
 
-/** Returns what the form says in place of each file that was taken. One that is refused holds up no other. */
+/** Returns the form value for each accepted file. A refused file does not block the others. */
 async function uploadAll(files, line) {
   const taken = [];
   line.bar.max = files.reduce((sum, file) => sum + file.size, 0) || 1;
@@ -129,12 +129,12 @@ async function uploadAll(files, line) {
   return line.cancelled ? [] : taken;
 }
 
-/** `data-uploaded`: parts of the page that show what was uploaded. Nothing else is touched: somebody may be typing. */
+/** Reloads only the `data-uploaded` parts, because the user may be typing elsewhere. */
 async function showUploaded() {
   const main = $('main');
   if (!$('[data-uploaded]', main)) return;
   const page = new DOMParser().parseFromString(await (await ask(location.pathname + location.search)).text(), 'text/html');
-  // A page that has come meanwhile may have been drawn before the change.
+  // A page loaded meanwhile may predate the change.
   if (!main.isConnected) return showUploaded();
   for (const part of main.querySelectorAll('[data-uploaded]')) {
     const fresh = part.id && page.getElementById(part.id);
@@ -149,7 +149,7 @@ document.addEventListener('change', (event) => {
   const field = event.target;
   if (!field.matches('[data-upload]')) return;
   const { form, name } = field;
-  // Scanners count their files: 2 comes before 10.
+  // Scanners number their files: 2 comes before 10.
   const files = [...field.files].sort((one, other) => one.name.localeCompare(other.name, 'ru', { numeric: true }));
   chosen.get(field)?.line.cancel();
   chosen.delete(field);
@@ -189,7 +189,7 @@ document.addEventListener('change', (event) => {
   });
 });
 
-/** No form carries a file's bytes: it names what was uploaded. */
+/** A form sends references to uploads, never file bytes. */
 document.addEventListener('formdata', (event) => {
   for (const field of [...event.target.elements].filter((one) => one.matches('[data-upload]'))) {
     event.formData.delete(field.name);
@@ -197,7 +197,7 @@ document.addEventListener('formdata', (event) => {
   }
 }, true);
 
-/** A form waits for its own files; one with `data-after-uploads` for those of the forms whose `data-of` says the same. */
+/** A form waits for its own files and, with `data-after-uploads`, for those of forms with a matching `data-of`. */
 document.addEventListener('submit', async (event) => {
   const { target: form, submitter } = event;
   const own = [...form.elements].map((field) => chosen.get(field)).filter(Boolean);
@@ -214,7 +214,7 @@ document.addEventListener('submit', async (event) => {
   note.remove();
   delete form.dataset.waits;
   if (!form.isConnected) return;
-  // That some are missing is said once.
+  // Missing files are reported once.
   const all = outcomes.every(({ whole }) => whole);
   outcomes.forEach((outcome) => { outcome.whole = true; });
   if (all) send(form, submitter);

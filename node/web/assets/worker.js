@@ -1,14 +1,14 @@
-// Stands between the browser and the nodes: a page goes on at another node when its own does not answer (docs/operator/pages.md).
+// The service worker fails over to another node when the page's own does not respond (docs/operator/pages.md).
 //
-// Every request goes to the page's own node first. When that one fails, or stays silent for SILENT ms, the next one is asked as well,
-// and the first answer counts. That is safe for changes, too: each carries a request id, and the cluster does it once.
+// Every request goes to the page's own node first. If that fails or is silent for SILENT ms, the next node is also tried,
+// and the first response wins. This is safe for writes too: each has a request id, and the cluster applies it once.
 'use strict';
 
 const nodes = [/* addresses */];
 const SILENT = 1200;
-/** Files take their time on a slow line, and a second copy on its way would only halve it. ESIA's codes are good once. */
+/** Files take long on a slow link, and a second copy would halve the bandwidth. ESIA codes are single-use. */
 const SILENT_FOR_FILES = 30000;
-/** How long a node that failed is asked last. */
+/** How long a failed node is tried last. */
 const AVOID = 10000;
 const home = self.location.origin;
 const failed = new Map();
@@ -19,7 +19,7 @@ self.addEventListener('activate', (event) => event.waitUntil(self.clients.claim(
 self.addEventListener('fetch', (event) => {
   const url = new URL(event.request.url);
   if (url.origin !== home || url.pathname === '/worker.js') return;
-  // Pages ask where else they may connect, above all when their own node is gone.
+  // Pages request the node list, above all when their own node is down.
   if (url.pathname === '/nodes') return event.respondWith(Response.json(nodes));
   event.respondWith(answer(event.request, url.pathname + url.search));
 });
@@ -32,7 +32,7 @@ async function answer(request, path) {
   const order = [...all.filter(well), ...all.filter((node) => !well(node))];
   return new Promise((done, lost) => {
     let left = order.length;
-    // What a node said that serves nobody now: the answer, if no other has a better one.
+    // A 503 response, which is returned if no node gives a better one.
     let busy;
     const next = (place) => {
       if (place >= order.length) return;
@@ -42,7 +42,7 @@ async function answer(request, path) {
       at(order[place], request, path, body).then(
         (response) => {
           clearTimeout(timer);
-          // A node that serves nobody now says so at once.
+          // A node that is not serving returns 503 at once.
           if (response.status === 503) {
             busy = response;
             on();
@@ -50,7 +50,7 @@ async function answer(request, path) {
             return;
           }
           failed.delete(order[place]);
-          // Those that were asked before and said nothing are asked last for a while.
+          // Nodes that did not respond are tried last for a while.
           order.slice(0, place).forEach((silent) => failed.set(silent, Date.now()));
           done(response);
         },
@@ -75,6 +75,6 @@ async function at(node, request, path, body) {
   const on = response.headers.get('okno-location');
   // The browser follows a redirection of a page itself; the script reads the header.
   if (on && request.mode === 'navigate') return Response.redirect(new URL(on, home), 303);
-  // An answer without content may have no body at all, not even an empty one.
+  // A 204 response must not have a body, even an empty one.
   return new Response(response.status === 204 ? null : response.body, { status: response.status, headers: response.headers });
 }

@@ -327,7 +327,7 @@ impl RocksEngine {
     /// the same file system, because tables are hard-linked and initially take no space.
     ///
     /// Memtables are flushed and the write-ahead log is included, so the checkpoint is consistent at one
-    /// applied index, which [`crate::state::StateView::mark`] reads. It is an ordinary database:
+    /// applied index, which [`crate::state::StateView::position`] reads. It is an ordinary database:
     /// [`RocksEngine::open`] modifies its files, and [`RocksEngine::open_read_only`] does not. An interrupted
     /// checkpoint is left in `<into>.tmp`.
     pub fn checkpoint(&self, into: impl AsRef<Path>) -> Result<(), StorageError> {

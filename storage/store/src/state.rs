@@ -136,7 +136,7 @@ impl Genesis {
 
 /// The writer of the applied state, owned by the apply thread.
 ///
-/// Invariant: `mark` and the caches match the engine, unless `held` is set. `held` is the unwritten batch of
+/// Invariant: `position` and the caches match the engine, unless `held` is set. `held` is the unwritten batch of
 /// a configuration entry whose resulting configuration is not known yet. Both must be written together, or a
 /// crash could leave a configuration older than the applied index.
 pub struct StateStore {

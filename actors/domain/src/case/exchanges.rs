@@ -2,7 +2,7 @@
 //! inbound messages.
 //!
 //! A request group is one or more outbound requests to channels, defined by the service's process
-//! (`crate::catalogue::Ask`). Each is an interagency request that is counted, recorded and blocks the case
+//! (`crate::catalogue::GroupSpec`). Each is an interagency request that is counted, recorded and blocks the case
 //! just like a manual one. An [`Exchange`] with the same number records what was sent and received.
 
 use super::{InteragencyRequest, Lifecycle, Numbered, Part, StepRecord, get, part_name, put};

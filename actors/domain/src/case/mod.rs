@@ -6,7 +6,7 @@
 //! - `deadlines`: terms, suspensions and deadlines under the current calendars. `timers`: their timers.
 //! - `check`: input validation. `correct`: corrections of applicants. `listing`: name, telephone and officer
 //!   indexes.
-//! - [`exchanges`]: records of traffic with channels. `ask`: outbound request groups.
+//! - [`exchanges`]: records of traffic with channels. `outbound`: outbound request groups.
 //! - [`correspondence`]: requests by post and telephone. `feed`: register entries made from the result.
 //! - [`inbox`]: electronic applications. [`set`]: the documents for the authority. [`handover`]: their
 //!   delivery.

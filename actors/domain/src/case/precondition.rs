@@ -5,7 +5,7 @@
 //! The digest excludes timestamps, so a request executed on both sides leaves the same digest. It also
 //! excludes what the cluster changes by itself without a step: markers, notices, inbound messages, the
 //! officer, the case number, the ticket link and the progress of exchanges. Replay reconciles those
-//! (`retell`).
+//! (`replay`).
 
 use super::{Case, Command, ExchangeState, Step, scans::Signature, signatures::Subject};
 use crate::office_sync::{Precondition, replay::digest};

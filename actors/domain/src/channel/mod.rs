@@ -5,7 +5,7 @@
 //! - [`types`]: commands, events and state. [`settings`]: policies. [`files`]: the module file. `index`:
 //!   derived indexes.
 //! - `turn`: the builder of a decision. `work`: connectors' calls. `requests`: messages from other entities.
-//! - `letters`: inbound messages. `set_mode`: operator commands and the timer. `policy`: rate limit, back-off
+//! - `inbound`: inbound messages. `control`: operator commands and the timer. `policy`: rate limit, back-off
 //!   and circuit breaker.
 //! - [`notes`], `deferred`: external systems that answer asynchronously.
 //!

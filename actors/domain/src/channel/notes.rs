@@ -1,5 +1,5 @@
 //! The connector notes and stored state for an external system that answers asynchronously through a queue.
-//! The decisions are in `later`.
+//! The decisions are in `deferred`.
 
 use super::{NewInbound, Token};
 use crate::{

@@ -112,7 +112,7 @@ impl<'a> Turn<'a> {
         self.last_inbound
     }
 
-    /// Assigns a number to a body, which the runtime then writes (`Entity::kept`).
+    /// Assigns a number to a body, which the runtime then writes (`Entity::body_writes`).
     pub fn store_body(&mut self, content: &Content) -> BodyRef {
         self.last_body += 1;
         self.spend(content.0.len());
@@ -286,7 +286,7 @@ impl<'a> Turn<'a> {
     }
 
     /// Records a failed attempt, after which the message is retried later or becomes a dead letter. If
-    /// `outside` is set, the external system is at fault and the circuit breaker counts the failure, unless
+    /// `external` is set, the external system is at fault and the circuit breaker counts the failure, unless
     /// the message was withdrawn.
     pub fn fail(&mut self, message: &Outgoing, reason: &str, not_before_ms: i64, external: bool) {
         if external && !message.withdrawn {

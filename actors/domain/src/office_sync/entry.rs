@@ -234,7 +234,7 @@ pub struct Replay<E: Entity> {
     /// The decision, which is committed with the entry's time and origin. Its reply is remembered under the
     /// entry's request.
     pub decision: Decision<E>,
-    /// The command that holds the bodies which the events refer to (`Entity::kept`).
+    /// The command that holds the bodies which the events refer to (`Entity::body_writes`).
     pub command: Option<E::Command>,
     /// A warning, if a person must review the entry.
     pub warning: Option<Warning>,

@@ -3,7 +3,7 @@
 //! installed for the office is a numbered generation.
 //!
 //! - `types`: commands, events and state. `entry`: journal entries. `replay`: helpers for replaying them.
-//! - `servers`: generations and fencing. `telling`: syncing the journal, ownership of the hall, case numbers
+//! - `servers`: generations and fencing. `sync`: syncing the journal, ownership of the hall, case numbers
 //!   and tasks.
 //!
 //! Invariants:

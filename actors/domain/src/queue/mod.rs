@@ -6,11 +6,11 @@
 //! - `tickets`: issuing and moving tickets. `order`: who is called next. `windows`: windows, workstations and
 //!   automatic calls.
 //! - [`bookings`], [`hindrances`]: appointments. [`board`], [`spoken`]: the hall display and announcements.
-//! - [`statistics`], [`consultations`]: counts. [`outside`]: external queue systems. [`officers`]: assigning
+//! - [`statistics`], [`consultations`]: counts. [`external`]: external queue systems. [`officers`]: assigning
 //!   cases.
 //! - `day`: timers, the end of the day and cleanup. `restored`: avoiding reuse of numbers after a restore.
 //! - [`numbers`]: the office's case numbers. [`Subset`]: partial loading for readers.
-//! - `alone`: behaviour while the office is offline. `replay`: replay of its offline actions.
+//! - `offline`: behaviour while the office is offline. `replay`: replay of its offline actions.
 //!
 //! Invariants:
 //!

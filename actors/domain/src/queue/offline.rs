@@ -1,6 +1,6 @@
 //! The behaviour of the cluster's queue while the office is offline and its own server runs the hall (ADR
 //! 0021). It accepts bookings and messages from cases, and its timers are suspended. The office's actions
-//! arrive later through `retell`.
+//! arrive later through `replay`.
 
 use super::{
     Command, Event, Queue, Reply, WindowRecord,

@@ -158,7 +158,7 @@ impl Office {
     }
 
     /// Returns a query handle over the replica, including offline decisions. It needs no lock, and is current
-    /// while the route is [`Route::Here`].
+    /// while the route is [`Route::Local`].
     pub fn query(&self) -> Query {
         Query::new(self.state.reader(), Arc::clone(&self.env.worlds), self.watchers.clone())
     }

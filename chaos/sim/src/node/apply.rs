@@ -1,6 +1,6 @@
 //! The virtual apply thread. Applying slices, membership changes and the founding commit is production code
-//! ([`steps`]), as is deriving notifications for the courier and the timer scanner ([`runtime::moved`]). Only
-//! the wake-ups and the wait at a membership change are simulated, because the production thread blocks
+//! ([`steps`]), as is deriving notifications for the courier and the timer scanner ([`runtime::slice_changes`]).
+//! Only the wake-ups and the wait at a membership change are simulated, because the production thread blocks
 //! there.
 
 use super::{Phase, Process};

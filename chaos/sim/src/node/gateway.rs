@@ -1,6 +1,6 @@
 //! The virtual gateway, which handles client calls, forwarded calls and reads. Routing, retries and the
 //! caller's result come from production code ([`retry_state`]). Two parts are simulated: waiting, which production
-//! does in a future, and the reason codes of failed reads, which production defines in `okno-node`.
+//! does in a future, and the reason codes of failed reads, which production defines in `okno-api`.
 
 use super::{Map, Phase, Process, leases::LeaseCommand, shards::Handle};
 use crate::{

@@ -3,7 +3,7 @@
 //!
 //! Production's [`Leases`] and [`Ledger`] decide when a delivery lapses, how to answer other nodes about it,
 //! and which workstations are lost. Reading channels and queues and submitting commands is simulated, because
-//! production does it in tasks, partly in `okno-node`. Workstation leases are shorter than in production,
+//! production does it in tasks, partly in `okno-api`. Workstation leases are shorter than in production,
 //! because runs are short.
 //!
 //! Invariant: the leader state belongs to one term and is discarded when that term ends.

@@ -1,6 +1,6 @@
 //! The virtual connector streams. A stream tracks which deliveries were sent on it and which were
 //! acknowledged, and returns deliveries when it ends. The leader's responses come from production code
-//! ([`super::keepers`]). The streams are simulated, because production's are gRPC streams in `okno-node`,
+//! ([`super::leases`]). The streams are simulated, because production's are gRPC streams in `okno-api`,
 //! which the simulator does not import.
 //!
 //! A connector receives deliveries as responses to its calls. Deliveries from the node it is attached to

@@ -36,7 +36,7 @@ pub enum Routing {
     /// Proxy the call to the cluster.
     Cluster,
     /// The call reads a file that exists only here, or the route has changed. [`Services`] serves it, or
-    /// declines it (see [`super::not_here`]).
+    /// declines it (see [`super::is_declined`]).
     Local,
     /// Return this response to the caller.
     Answered(Response<Body>),

@@ -80,7 +80,7 @@ impl Partial {
     }
 }
 
-/// A complete file that is ready for [`Files::keep`](super::Files::keep). If it is dropped instead, it
+/// A complete file that is ready for [`Files::store`](super::Files::store). If it is dropped instead, it
 /// remains a partial file.
 pub struct CompleteFile {
     id: Id,

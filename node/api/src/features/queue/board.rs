@@ -99,7 +99,7 @@ struct DisplayedTicket {
     beyond_tail: Option<Arc<BoardEntry>>,
 }
 
-/// One update to a board: the changes since its sequence, or the full board if `anew` is set.
+/// One update to a board: the changes since its sequence, or the full board if `full` is set.
 #[derive(Debug, PartialEq, Eq)]
 struct Frame {
     sequence: u64,

@@ -1,5 +1,5 @@
 //! Notices to the applicant (R-C18): choosing them at reception, and listing them with their delivery status
-//! on a case's page. `words` has the labels for occasions and statuses.
+//! on a case's page. `labels` has the labels for occasions and statuses.
 //!
 //! If the region sends no notices, the pages do not mention them.
 

@@ -1,9 +1,9 @@
 //! Pages for an office that has its own office server (R-R8, R-R10; `docs/clerk/offline.md`).
 //!
 //! - `banner`: the link status banner above every page.
-//! - `offline_fallback`: the fallback for pages that cannot be served.
+//! - `fallback`: the fallback for pages that cannot be served.
 //! - `tasks`: conflicts between the office's offline decisions and the cluster's.
-//! - `machine`: the server's status, and retiring it.
+//! - `office_server`: the server's status, and retiring it.
 
 pub mod banner;
 mod fallback;

@@ -10,7 +10,7 @@
 //! - `search`: finds a service.
 //! - `scans`: scans made before the case exists.
 //! - `receipt`: prints and reprints the receipt.
-//! - `typed`, `countries`: parse numbers, dates and countries as people write them.
+//! - `parse`, `countries`: parse numbers, dates and countries as people write them.
 
 mod accept;
 mod applicant;
