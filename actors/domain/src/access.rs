@@ -44,8 +44,8 @@ pub fn administrator(context: &Context<'_>) -> Result<(), Refusal> {
     }
 }
 
-/// Checks that the caller is an officer, a head or an administrator. These people may assign what cannot be
-/// assigned automatically.
+/// Checks that the caller is an officer, a head or an administrator. These people may assign a channel's
+/// parked inbound messages to cases, or drop them.
 pub fn staff(context: &Context<'_>) -> Result<(), Refusal> {
     match context.origin.principal.kind.as_str() {
         "admin" => Ok(()),

@@ -137,7 +137,7 @@ pub enum Command {
     End { outcome: Outcome, answer: String, reference: String, on: Option<Date> },
 }
 
-// Recording counts as completion, so that a complainant is not turned away while new work is blocked.
+// Recording is allowed while new work is blocked, so that a complainant is not turned away.
 rows! { Command {
     Self::Record { .. } => completes(&["/okno.v1.ComplaintService/RecordComplaint"], OPERATOR).since(level::DOCUMENTS),
     Self::End { .. } => completes(&["/okno.v1.ComplaintService/EndComplaint"], OPERATOR).since(level::DOCUMENTS),

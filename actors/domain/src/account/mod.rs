@@ -361,7 +361,8 @@ impl Entity for Account {
                 root.last_record = record.number;
                 (root.first, root.second_factor) = (false, *second_factor);
                 root.code_period = root.code_period.max(code_period.unwrap_or(0));
-                // The new record has either new recovery codes or only the unused old ones.
+                // Reset the mask of used recovery codes: the new credential record holds either new codes or
+                // only the unused old ones.
                 root.recovery_used = 0;
                 ended.iter().for_each(|id| drop(self.sessions.remove(id)));
             }

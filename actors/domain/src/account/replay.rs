@@ -30,14 +30,16 @@ impl Account {
                         replay.warning =
                             Some(Warning::new(ConflictKind::PersonBarred, false).with("account", why))
                     }
-                    // A request in flight when the link failed may have opened another session, whose secret
-                    // nobody has.
+                    // Skip the sign-in only if this very session exists. If the cluster executed the same
+                    // request as the link failed, it may have opened a different session, whose secret nobody
+                    // received.
                     None if self.sessions.contains_key(&sign_in.session) => {}
                     None => events.push(self.signed_in(sign_in, AuthMethod::Password, context)),
                 }
             }
             Some(Command::Use { session }) => {
-                // The session may look idle here, because its intervening uses happened at the office.
+                // Record the use even if the session seems to have timed out, because the activity that kept
+                // it open happened at the office.
                 let later = self.sessions.get(session).is_some_and(|known| known.used_ms < context.now_ms);
                 events.extend((own && later).then(|| Event::Used { session: session.clone() }));
             }

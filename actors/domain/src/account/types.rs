@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 /// The certificate kind of web servers, through which people and devices sign in.
 const WEB: crate::command::Callers = &["web"];
-/// Callers that hold an account and act on their own one.
+/// The certificate kinds that can hold an account. Each caller may act only on its own account.
 const HOLDER: crate::command::Callers = &["operator", "workstation", "kiosk", "board"];
 
 /// The kind of an account's holder. The names match the certificate kinds that do the same work.
@@ -55,7 +55,7 @@ pub struct SignIn {
     pub session: String,
     /// The browser's network address.
     pub address: String,
-    /// The session's idle timeout, or 0 for none.
+    /// The session's idle timeout in milliseconds, or 0 for none.
     pub idle_ms: i64,
     /// The TOTP period of the code that was entered (RFC 6238). Each period is accepted once.
     pub code_period: Option<u64>,
@@ -132,8 +132,8 @@ pub enum Command {
     },
 }
 
-// These all count as completion: even when disks are full or power fails, leavers must be locked out and
-// staff must sign in to finish their work.
+// All account commands are allowed while new work is blocked by a full disk or a power failure: former
+// employees must be locked out, and staff must sign in to finish their work.
 rows! { Command {
     Self::Put { .. } => completes(&["/okno.v1.AccountService/PutAccount"], ADMINS).since(level::NUMBERS),
     Self::Close => completes(&["/okno.v1.AccountService/CloseAccount"], ADMINS).since(level::NUMBERS),

@@ -107,7 +107,8 @@ pub(super) fn corrected(
     for (n, (before, after)) in before.iter().zip(after).enumerate() {
         let path = format!("applicants[{n}]");
         let (mut known, mut found) = (FieldErrors::on(today), FieldErrors::on(today));
-        // This fails only for overlong values, which were never accepted in the first place.
+        // Collect the errors that the old data already had. The call itself fails only for overlong values,
+        // which stored data cannot contain.
         let _ = known.applicant(&path, before);
         found.applicant(&path, after)?;
         let changed: Vec<_> = before

@@ -60,7 +60,8 @@ impl Case {
             }
         }
         self.root.applicant_keys = applicant_keys(&self.applicants);
-        // The opening's warnings are also about the applicants, so these replace them.
+        // The warnings stored at opening described the old applicant data, so replace them with the
+        // correction's.
         self.root.warnings.clone_from(&corrected.warnings);
     }
 }

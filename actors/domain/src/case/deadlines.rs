@@ -100,9 +100,9 @@ impl Case {
         if let Some(terms) = accepted_for {
             return count(terms, today);
         }
-        // The case was accepted before terms were recorded. Use the catalogue's terms if they reproduce the
-        // stored deadlines, or if the calendar has evidently changed. Otherwise the service's terms have
-        // changed since.
+        // The case was accepted before acceptances recorded the service's terms. Use the catalogue's current
+        // terms if they reproduce the stored deadlines, or if a calendar change explains the difference.
+        // Otherwise the terms have changed since acceptance, so start from the stored deadlines.
         let (terms, stored) = (service.terms(), &due.deadlines);
         let now = count(&terms, None)?;
         let same = (now.execution.date, now.ready.date) == (stored.execution.date, stored.ready.date);
@@ -196,8 +196,8 @@ impl Case {
         Err(refusal)
     }
 
-    /// Returns a root holding only the life cycle state, deadlines and markers, recalculated under the
-    /// current calendars.
+    /// Returns a partial root with the case's dates recalculated under the current calendars. Only the life
+    /// cycle state, deadlines and markers (`Markers`) are filled in.
     fn recalculated(&self, term_context: &TermContext<'_>) -> Result<Root, CatalogueError> {
         let region = term_context.office.region.as_str();
         let rolled = |day: Date| Ok(term_context.catalogue.next_working_day(day, region)?.date);

@@ -177,8 +177,9 @@ impl Case {
             }
             Message::Refused { reason, of } => match of.as_ref() {
                 Message::CaseOpened { ticket } => linked(ticket, LinkAnswer::Refused(reason.clone())),
-                // Leave the case unchanged. Any officer of the office may take it over, and a case without a
-                // number asks again on its next step.
+                // The queue refused a message about the officer or the case number. Leave the case unchanged:
+                // any officer of the office may take it over, and a case without a number asks again on its
+                // next step.
                 Message::OfficerWanted
                 | Message::OfficerTook { .. }
                 | Message::CaseDone

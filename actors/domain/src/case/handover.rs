@@ -197,8 +197,9 @@ impl Case {
         Ok(())
     }
 
-    /// Notifies the holding register if a decision moves the case on without it. The case is taken off a
-    /// register that is still open, or is reported as returned to one that was handed over.
+    /// Notifies the transfer register that holds the case if a decision changes the case's state without that
+    /// register's order. A listed case that no longer suits the register is taken off it. For a case at the
+    /// authority, the arrival of its result or refusal is reported.
     pub(super) fn with_report(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
         let Some(placement) = self.placement().filter(|placement| placement.stands.holds()) else {
             return decision;
@@ -266,7 +267,8 @@ impl Case {
             Ok(placement) => (placement, None),
             Err(refusal) => {
                 decision = done(Vec::new(), Reply::None);
-                // The register was handed over without this case, so it must not hold the case forever.
+                // If a listed case declines the handover order, mark it as off the register. Otherwise the
+                // register would hold it forever.
                 let left =
                     own.filter(|_| order.what == OrderKind::HandOver && previous == LineStatus::Listed);
                 (left.map(|own| Placement { stands: LineStatus::Off, ..own.clone() }), Some(refusal))

@@ -84,7 +84,8 @@ pub(super) fn parts(applicants: u32) -> Vec<PartName> {
     applicants.chain([part_name("officer", 1)]).collect()
 }
 
-/// Returns the officer part if `state` is a finished one, in which that part has no index row.
+/// Returns the name of the officer part if a step into `state` finishes the case. The step must touch that
+/// part, so that the case is removed from the index by officer.
 pub(super) fn part_of_end(state: State) -> Option<PartName> {
     is_done(state).then(|| part_name("officer", 1))
 }

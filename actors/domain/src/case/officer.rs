@@ -37,7 +37,8 @@ impl Case {
         let mut decision = done(Vec::new(), Reply::None);
         match &self.officer {
             Some(assignment) if assignment.officer == officer => {}
-            // The queue received the request and then the takeover, so it already knows the current officer.
+            // Another officer took the case over while this assignment was in flight. The queue is notified
+            // of the takeover separately, so nothing needs correcting.
             Some(_) => {}
             None => decision.events.push(Event::OfficerSet(Arc::new(Assignment {
                 officer: officer.to_owned(),
@@ -77,8 +78,8 @@ impl Case {
             Event::Stepped(stepped) => is_done(stepped.life.state()),
             _ => false,
         });
-        // An assignment may still be in flight. The queue then receives the request for an officer first, and
-        // this message after it.
+        // Notify the queue even if its choice of officer has not arrived yet. Messages are delivered in
+        // order, so it makes the assignment first and then releases it.
         let known = self.officer.as_deref().is_some_and(|own| !self.is_openers(own)) || self.wanted_officer();
         if ends && known && !is_done(self.state()) {
             decision.sends.push(self.to_queue(Message::CaseDone));

@@ -291,7 +291,8 @@ impl Case {
                     };
                     Ok(self.answered_by(exchange, &answer, context))
                 }
-                // The channel does not have the request or bodies, so there is nothing left to do.
+                // The channel refused a withdrawal or a deletion. It does not have the request or bodies, so
+                // there is nothing left to do.
                 Message::RequestWithdrawn { .. } | Message::ForgetBodies { .. } => {
                     Ok(done(Vec::new(), Reply::None))
                 }
@@ -540,7 +541,8 @@ impl<'a> UpdateBuilder<'a> {
         let over = match asking.wait {
             Wait::Any if good > 0 => Some(GroupState::Satisfied { at_ms }),
             Wait::All if bad == 0 && sent == 0 && planned.is_none() => Some(GroupState::Satisfied { at_ms }),
-            // Wait for the requests in flight, but do not send the planned ones.
+            // One unsuccessful request fails a group that needs all answers, but only once the requests in
+            // flight have ended. Its planned requests are never sent.
             Wait::All if bad > 0 && sent == 0 => Some(GroupState::Failed { at_ms }),
             Wait::Any if sent == 0 && planned.is_none() => Some(GroupState::Failed { at_ms }),
             Wait::All | Wait::Any if sent == 0 && stops => Some(GroupState::Failed { at_ms }),

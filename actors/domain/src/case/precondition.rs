@@ -71,8 +71,9 @@ impl Case {
             let mut alike = self.items(kind);
             alike.retain(|one| one.content == precondition.named);
             let mut then = alike.iter().filter(|one| one.made_ms == precondition.named_ms);
-            // A request in flight when the link failed has a different time here, and two items may share a
-            // millisecond. Fall back to the position among identical items.
+            // Identify the item by its creation time if that is unique. It may not be: a request executed on
+            // both sides has a different time in the cluster, and two items may share a millisecond. Then use
+            // the item's position among those with identical content.
             *number = match (then.next(), then.next()) {
                 (Some(only), None) => only.number,
                 _ => alike.get(precondition.twins_before as usize)?.number,

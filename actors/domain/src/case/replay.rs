@@ -72,7 +72,8 @@ impl Case {
         let mut replay = match &done.command {
             None => self.take_answers(done)?,
             Some(command) => {
-                // An officer may have lost the permission since. Any other unauthorised caller never had it.
+                // An officer may have lost the permission while the office was offline, so their action is
+                // applied with a warning. Any other unauthorised caller is refused.
                 let barred = match self.authorise(command, context) {
                     Err(refusal) if context.origin.principal.kind != "operator" => return Err(refusal),
                     allowed => allowed.err(),
@@ -111,7 +112,8 @@ impl Case {
             _ if synced.repeated => {
                 nothing().with_warning(binding_step(done).and_then(|fact| self.other_deadline(fact)))
             }
-            // The case id is derived from the request, so this is the same request.
+            // The case already exists. Its id is derived from the opening request, so the cluster has
+            // executed that same request.
             Command::Open(_) if self.exists() => nothing(),
             Command::ChooseNotices(_)
                 if self
@@ -160,7 +162,8 @@ impl Case {
         if stepped(done)
             .is_some_and(|one| matches!(one.record.to, State::Issued | State::Withdrawn | State::Unclaimed))
         {
-            // Inbound messages may have arrived in the cluster. Their retention year starts now.
+            // The step ends the case, so set the timer that deletes its bodies in a year. The cluster may
+            // hold inbound messages that the office did not know about.
             decision.timers.extend(self.ending(context).1);
         }
         Ok(Replay { command: Some(command.clone()), ..Replay::of(decision) })
@@ -190,8 +193,8 @@ impl Case {
         {
             change.revision = None;
         }
-        // A suspension cannot end before it began. If this one began later, the office resumed a different
-        // one.
+        // Refuse an offline resumption that is dated before the cluster's current suspension began. It was
+        // meant for an earlier suspension.
         let paused = self.steps().filter(|step| step.step.kind() == StepKind::Suspend).last();
         let paused_ms =
             paused.filter(|_| self.state() == State::Suspended).map_or(0, |step| step.stamp.at_ms);
@@ -214,8 +217,8 @@ impl Case {
         }
     }
 
-    /// Returns true if the case's latest step of this kind is identical to `record` and not earlier in the
-    /// history.
+    /// Returns true if the cluster has already taken the office's step `record`: its latest step of that kind
+    /// has the same data and the same or a higher step number.
     fn has_taken(&self, record: &StepRecord) -> bool {
         let last = self.steps().filter(|own| own.step.kind() == record.step.kind()).last();
         last.is_some_and(|own| own.step == record.step && own.number >= record.number)
@@ -269,7 +272,7 @@ impl Case {
         self.expect_valid_events(&decision.events, synced.office, true, context)?;
         if to == State::Issued {
             let (sends, timer) = self.ending(context);
-            // A case that had already ended has withdrawn its requests.
+            // Withdraw the open channel requests, unless the case had already ended and withdrew them then.
             decision.sends = if is_done(from) { Vec::new() } else { sends };
             decision.timers.extend(timer);
         } else if is_done(from) {
@@ -309,7 +312,8 @@ impl Case {
         } else if self.prints().any(|print| print.stamp.at_ms >= accepted_ms) {
             Replay::nothing(None).with_warning(twice(false))
         } else {
-            // After acceptance, the portal and notices may have shown the old number.
+            // The office's number replaces the cluster's. Warn if the case was accepted, since the portal and
+            // notices may have shown the old one.
 
             given.with_warning(twice(true).filter(|_| self.root.due.is_some()))
         }
@@ -393,7 +397,8 @@ impl Case {
                 (&mut *event, case.term_context(context.catalogue, context.directory))
             {
                 let (life, due) = (stepped.life.clone(), stepped.due.clone());
-                // A term that was stopped in time is not overdue, whatever the cluster has marked since.
+                // If the step stopped the term, check the deadline markers as of its offline time rather than
+                // now. A case finished in time then loses an overdue marker that the cluster set meanwhile.
                 let goes_on = life.state().term_runs() || life.state() == case.state();
                 let mut after = Root { life, due, marks: case.root.marks.clone(), ..Root::default() };
                 let at_ms = if goes_on { synced.now_ms } else { context.now_ms };

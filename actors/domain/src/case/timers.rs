@@ -1,8 +1,11 @@
 //! The timers that watch a case's deadlines (R-C2).
 //!
-//! A case's timers are derived from its root alone ([`wanted`]). A step compares the timers before and after
-//! it, and changes only the difference. When a timer fires, it sets a marker on the case, and a marker that
-//! is set needs no timer.
+//! When a timer fires, it sets a marker: a flag on the case which says that its deadline is near or has
+//! passed, or that its suspension or the storage of its result has run out. A marker that is set needs no
+//! timer.
+//!
+//! The required timers are derived from the case's root alone ([`wanted`]). A step compares them before and
+//! after it, and changes only the difference.
 
 use super::{
     Case, Event, Lifecycle, Marker, Reply, Root, deadlines::TermContext, decide::done, outbound::BODIES_TIMER,
@@ -21,7 +24,8 @@ const NEAR_DAYS: i32 = 3;
 /// The local hour at which a deadline is marked as near: when the office opens.
 const NEAR_HOUR: i8 = 8;
 
-/// Returns the last day of the term that a marker refers to, if the case has that term.
+/// Returns the last day of the period that `marker` watches: the service's term, the suspension or the
+/// storage of the result. Returns `None` if the case has no such day.
 fn last_day(root: &Root, marker: Marker) -> Option<Date> {
     match (marker, &root.life) {
         (Marker::DeadlineNear | Marker::DeadlinePassed, _) => {
@@ -33,7 +37,9 @@ fn last_day(root: &Root, marker: Marker) -> Option<Date> {
     }
 }
 
-/// Returns when a marker is due for a term that ends on `last`.
+/// Returns the time at which to flag a case with `marker`, in milliseconds since the Unix epoch. `last` is
+/// the last day of the watched period. "Deadline near" is set [`NEAR_DAYS`] before that day, and the other
+/// flags at the local midnight that ends it.
 fn moment(marker: Marker, last: Date, place: &TermContext<'_>) -> i64 {
     let (day, hour) = match marker {
         Marker::DeadlineNear => {
@@ -54,7 +60,8 @@ fn watched(root: &Root, marker: Marker) -> Option<Date> {
     last_day(root, marker).filter(|_| runs && root.marks.get(marker).is_none())
 }
 
-/// Returns the timers that a case with this root needs, with their due times.
+/// Returns the deadline timers that a case with this root needs. Maps the marker that each sets to its due
+/// time, in milliseconds since the Unix epoch.
 pub(super) fn wanted(root: &Root, place: &TermContext<'_>) -> BTreeMap<Marker, i64> {
     let watched = Marker::ALL.into_iter().filter_map(|marker| Some((marker, watched(root, marker)?)));
     watched.map(|(marker, last)| (marker, moment(marker, last, place))).collect()

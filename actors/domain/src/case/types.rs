@@ -35,8 +35,8 @@ use std::sync::Arc;
 pub const DOCUMENTS_MAX: u32 = 500;
 /// The maximum number of applicants per case, enough for a family's joint application.
 pub const APPLICANTS_MAX: usize = 8;
-/// The maximum number of applicant index keys per case. With the other rows, the root stays within the limit
-/// of 9 (entity.rs).
+/// The maximum number of applicant index keys per case. With its other index rows, the root then stays within
+/// the limit of 9 rows (`Entity::rows`).
 pub const APPLICANT_KEYS_MAX: usize = 5;
 /// The maximum number of interagency requests per case.
 pub const INTERAGENCY_MAX: u32 = 64;
@@ -124,8 +124,8 @@ pub enum Command {
 // The case itself decides which documents and steps a portal or connector may change.
 rows! { Command {
     Self::Open(_) => begins(&["/okno.v1.CaseService/OpenCase"], APPLICANT),
-    // These count as completion: an applicant whose documents are being taken is not turned away, and an
-    // accepted case has a deadline.
+    // These are allowed while new work is blocked, so that an applicant whose documents are being taken is
+    // not turned away and an accepted case can meet its deadline.
     Self::AddDocument { .. } => completes(&["/okno.v1.CaseService/AddDocument"], APPLICANT),
     Self::RemoveDocument { .. } => completes(&["/okno.v1.CaseService/RemoveDocument"], APPLICANT),
     Self::Advance { .. } => completes(&["/okno.v1.CaseService/AdvanceCase"], APPLICANT),
@@ -135,7 +135,7 @@ rows! { Command {
     Self::GiveUpAsk { .. } => completes(&["/okno.v1.ExchangeService/GiveUpAsk"], OPERATOR),
     // Upgrading older cases can wait while new work is blocked.
     Self::BringUpToDate => begins(&[], NODE).since(level::NUMBERS),
-    // This counts as completion, so that a result need not be handed out under a wrong name.
+    // This is allowed while new work is blocked, so that a result need not be handed out under a wrong name.
     Self::CorrectApplicants { .. } =>
         completes(&["/okno.v1.CaseService/CorrectApplicants"], OPERATOR).since(level::NUMBERS),
     Self::Correspond { .. } => completes(
@@ -147,7 +147,7 @@ rows! { Command {
     Self::Review(_) => completes(&["/okno.v1.HandoverService/ReviewApplication"], OPERATOR).since(level::DOCUMENTS),
     // This counts as new work, because a hundred thousand cases may need it at once.
     Self::Recount => begins(&[], NODE).since(level::CALENDARS),
-    // These count as completion, because the files are already stored.
+    // These are allowed while new work is blocked, because the files are already stored.
     Self::Scan(_) => completes(
         &[
             "/okno.v1.ScanService/AddScan",
@@ -291,7 +291,8 @@ pub struct DueDates {
     pub verified: bool,
 }
 
-/// The markers that deadline timers have set on a case. Each holds the time at which it was set.
+/// The flags (markers) that timers set on a case when a deadline nears or passes. Each holds the time at
+/// which it was set, or `None` if it is not set.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub struct Markers {
     pub deadline_near_ms: Option<i64>,

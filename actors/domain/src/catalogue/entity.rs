@@ -62,7 +62,8 @@ pub enum Command {
     /// Reserves the codes of processes about to be loaded (`Process::claimed`). It is refused if the load
     /// would be, and guarantees that the load will then succeed.
     ClaimProcesses(Vec<Arc<Process>>),
-    /// A node reports that it has recalculated the deadlines of all open cases on this basis.
+    /// A node reports that it has recalculated the deadlines of all open cases. Holds the digest of the
+    /// calendars and office settings that it used.
     DaysCounted(DeadlineBasis),
     /// Creates or changes a register's definition (R-C12).
     PutRegister(Arc<Definition>),
@@ -257,8 +258,8 @@ impl Catalogue {
             .filter(move |register| !register.closed && register.services.iter().any(|one| one == service))
     }
 
-    /// Returns the basis with which all open cases were last recalculated. Compare it with
-    /// [`Catalogue::deadline_basis`].
+    /// Returns the digest of the calendars and office settings with which all open cases were last
+    /// recalculated. If it differs from [`Catalogue::deadline_basis`], they must be recalculated again.
     pub fn recounted_basis(&self) -> Option<DeadlineBasis> {
         self.counted
     }
@@ -343,7 +344,8 @@ impl Catalogue {
         Ok(self.put_all(processes.iter().cloned().map(Part::Process)))
     }
 
-    /// Records the claimed request groups next to the current ones, which remain in force.
+    /// Reserves the codes of the request groups that a module is about to install. The module's current
+    /// groups remain in force.
     fn decide_claim_processes(&self, processes: &[Arc<Process>]) -> Result<Decision<Self>, Refusal> {
         self.expect_processes(processes)?;
         let claims = processes.iter().map(|process| {

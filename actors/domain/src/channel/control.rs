@@ -172,7 +172,8 @@ impl Channel {
             .collect();
         let mut ended = 0;
         for message in late.iter().filter_map(|sequence| self.messages.get(sequence)) {
-            // Releasing a message's files can make its ending large.
+            // Ending a message also releases its files, which takes space in the commit. Stop if it would not
+            // fit.
             if !message.outside.ids.is_empty() && !turn.has_room_for(message) {
                 break;
             }

@@ -32,8 +32,8 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// The maximum number of remembered messages evicted when one is added. It exceeds one so that old entries
-/// eventually drain.
+/// The maximum number of old records of ended messages that are evicted when a new one is added. It exceeds
+/// one, so that the number of records can shrink.
 const FORGET_MAX: usize = 2;
 /// The bytes reserved for one result in the reply.
 const RESULT_BYTES: usize = 320;

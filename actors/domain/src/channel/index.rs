@@ -192,8 +192,9 @@ impl Index {
         }
     }
 
-    /// Returns when an inbound message is removed. A dropped one has no case to determine its retention, so
-    /// it is retained for a calendar year after it was dropped (R-I2).
+    /// Returns the time at which an inbound message is removed, or `None` while it is being routed or is
+    /// parked. It is retained for the deduplication period. A dropped one has no case to determine its
+    /// retention, so it also stays for a calendar year after it was dropped (R-I2).
     pub fn removal_ms(&self, inbound: &InboundRecord) -> Option<i64> {
         let remembered = inbound.received_ms.saturating_add(self.remember_ms);
         match &inbound.state {

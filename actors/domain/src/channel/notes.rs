@@ -203,7 +203,7 @@ pub(super) struct Recent {
     /// The newly assigned external ids, with their messages' sequences.
     pub by_external_id: BTreeMap<String, u64>,
     pub pasts: Vec<Arc<EndedMessage>>,
-    /// The number of oldest records evicted.
+    /// The number of records of ended messages that this decision has evicted, oldest first.
     pub forgotten: usize,
     /// The new inbound messages' numbers and SHA-256 digests, keyed by external id.
     pub inbound: BTreeMap<String, (u64, [u8; 32])>,

@@ -7,8 +7,9 @@ use super::{
     types::{Breaker, FlowState},
 };
 
-/// Applies the rate limit to one more message. Returns the limiter's new state if the message may be sent
-/// now, or else the time at which it may, in milliseconds.
+/// Applies the rate limit to one more message. `paced_us` is when the next message is nominally due, in
+/// microseconds since the Unix epoch. Returns its new value if the message may be sent now, or else `Err`
+/// with the earliest sending time, in milliseconds since the epoch.
 pub(super) fn pace(rate: Option<&Rate>, paced_us: i64, now_ms: i64) -> Result<i64, i64> {
     let Some(rate) = rate else { return Ok(paced_us) };
     let now_us = now_ms.saturating_mul(1_000);

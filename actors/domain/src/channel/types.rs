@@ -98,7 +98,7 @@ pub enum Command {
 rows! { Command {
     // An operator must be able to change and to stop a channel at any time.
     Self::Configure { .. } => completes(&["/okno.v1.ChannelService/InstallModule"], ADMINS),
-    // Dispatching counts as completion, because it empties the backlog.
+    // This is allowed while new work is blocked, because dispatching empties the backlog.
     Self::Exchange { .. } =>
         completes(&["/okno.v1.Connectors/PullMessages", "/okno.v1.Connectors/SettleMessages"], CONNECTOR),
     Self::Lapse { .. } => completes(&[], NODE),
@@ -585,7 +585,8 @@ pub struct Exchanged {
     pub results: Vec<Settled>,
     /// The messages dispatched, with token and connector in their state. Bodies are read from rows.
     pub handed: Vec<Arc<Outgoing>>,
-    /// When to call again if nothing else happens. If `None`, only an event makes more available.
+    /// The time at which the connector should try again to take messages. If `None`, waiting alone makes no
+    /// more available.
     pub again_ms: Option<i64>,
     /// The time allowed to acknowledge the dispatched messages. `work_ms` is the time to settle them.
     pub ack_ms: u32,

@@ -96,7 +96,7 @@ impl Channel {
         }
         let mut turn = Turn::begin(self, context)?;
         expect_call(lapsed.len(), [])?;
-        // The breaker's state before this call.
+        // Note whether the circuit breaker is half-open now, since the failures below may change its state.
         let probing = matches!(turn.account.breaker, Breaker::HalfOpen { .. });
         let mut count = 0;
         for Lapsed { id, token, why } in lapsed {

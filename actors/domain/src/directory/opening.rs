@@ -156,8 +156,9 @@ impl Timetable<'_> {
         Some((hours.opens_minute, hours.closes_minute))
     }
 
-    /// Returns the day's type in the production calendar, and the day whose work was transferred to it.
-    /// Returns `None` for an ordinary day. The regional calendar overrides the national one.
+    /// Returns the day's type in the production calendar and, if its day off was transferred, the date that
+    /// became the day off instead. Returns `None` for an ordinary day. The regional calendar overrides the
+    /// national one.
     fn calendar_entry(&self, day: Date) -> Option<(DayType, Option<Date>)> {
         let (catalogue, region) = self.catalogue?;
         let country = catalogue.calendar(day.year(), "");

@@ -166,12 +166,13 @@ impl Default for QueueSettings {
             office: String::new(),
             groups: Vec::new(),
             categories: Vec::new(),
-            // Twice the norm: priority visitors skip the queue in an office that meets the norm, but only so
-            // far in one that does not.
+            // Twice the waiting time norm. If waits are within the norm, priority visitors always go first;
+            // if they are much longer, nobody is overtaken indefinitely.
             fairness_minutes: 30,
             // Set by Decree 601 and Rules 1376.
             norm_minutes: 15,
-            // One call is enough by default. An office whose display blinks would set 3.
+            // By default, one unanswered call is enough to mark a no-show. An office that calls each visitor
+            // three times would set 3.
             calls_before_no_show: 1,
             put_off_minutes_max: 60,
             put_offs_max: 3,
@@ -182,7 +183,8 @@ impl Default for QueueSettings {
             close_after_minutes: 120,
             booking: BookingSettings::default(),
             auto_call: false,
-            // The request id already distinguishes a retry from a second visitor.
+            // Disabled by default, because the request id already distinguishes a kiosk's retry from a second
+            // visitor.
             kiosk_pause_seconds: 0,
             // The office must explicitly choose who may call its visitors.
             outside: Vec::new(),
@@ -191,7 +193,8 @@ impl Default for QueueSettings {
 }
 
 impl QueueSettings {
-    /// Returns the head start that a weight gives.
+    /// Returns how many milliseconds earlier a priority ticket is treated as having arrived: `weight` per
+    /// cent of `fairness_minutes`.
     pub fn head_start_ms(&self, weight: u8) -> i64 {
         i64::from(self.fairness_minutes) * MINUTE_MS * i64::from(weight.min(100)) / 100
     }

@@ -65,7 +65,8 @@ const PLACES: &[(&str, &str)] = &[
 /// office's dates must not shift when only its name is edited.
 pub(super) fn resolve(office: &Office, existing: Option<&Office>, now_ms: i64) -> Result<Office, Refusal> {
     let time = |office: &Office| (office.time_zone.clone(), office.utc_offset_minutes);
-    // Older releases stored a zero offset with the zone if the caller sent none. No office really uses it.
+    // An unchanged offset of 0 is recomputed from the zone. Older releases stored 0 if the caller sent no
+    // offset, and no real office is at UTC+0.
     let as_read =
         existing.is_some_and(|existing| time(existing) == time(office)) && office.utc_offset_minutes != 0;
     if office.time_zone.trim().is_empty() || as_read {

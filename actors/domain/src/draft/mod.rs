@@ -64,7 +64,7 @@ pub enum Command {
     Remove,
 }
 
-// Saving a draft counts as completion, because typed text is work in progress.
+// These are allowed while new work is blocked, because typed text is work in progress.
 rows! { Command {
     Self::Put { .. } => completes(&["/okno.v1.DraftService/PutDraft"], OPERATOR).since(level::NUMBERS),
     Self::Remove => completes(&["/okno.v1.DraftService/RemoveDraft"], OPERATOR).since(level::NUMBERS),

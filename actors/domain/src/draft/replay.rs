@@ -29,7 +29,8 @@ impl Draft {
             Some(Command::Put { text, .. }) => Command::Put { text: text.clone(), revision: 0 },
             Some(Command::Remove) | None => Command::Remove,
         };
-        // A removal by the expiry timer does not count as a later edit.
+        // Skip the office's change if a person changed the draft later in the cluster. A removal by the
+        // expiry timer does not count.
         let overtaken = synced.entry.footing != self.precondition_of()
             && self.root.changed_ms > context.now_ms
             && context.directory.person(&self.root.changed_by).is_some();

@@ -149,7 +149,8 @@ fn of_move(moved: &Moved, time_ms: i64, received: &mut bool) -> Vec<Fact> {
         Move::Begun => vec![at_window("attendance").with("came", true), at_window("reception-started")],
         Move::DidNotCome => vec![at_window("attendance").with("came", false)],
         Move::Finished => vec![at_window("reception-ended").with("how", moved.what.name())],
-        // The time at which that reception ended was never recorded.
+        // A ticket closed at the end of the day produces no fact, because the time at which its reception
+        // ended is unknown.
         Move::DayOver => Vec::new(),
         _ if was_received && !*received => vec![at_window("reception-ended").with("how", moved.what.name())],
         _ => Vec::new(),
@@ -242,7 +243,8 @@ impl<'a> CaseProgress<'a> {
                         );
                     }
                 }
-                // Check the group rather than its requests, since one of several channels may be enough.
+                // Forget that the document set was sent only if its whole request group failed. One failed
+                // request is not enough, since another channel may deliver the set.
                 if let Some(asking) = &update.asking
                     && matches!(asking.state, GroupState::Failed { .. })
                 {
@@ -276,7 +278,8 @@ impl<'a> CaseProgress<'a> {
                 self.ready = Some(today);
                 Vec::new()
             }
-            // A draft never started, and an unclaimed case was already reported as ended.
+            // Report the end of the case, except for a draft, which was never reported as started, and an
+            // unclaimed case, which was already reported as ended.
             (_, StepKind::Issue | StepKind::Withdraw | StepKind::MarkUnclaimed)
                 if !matches!(step.from, State::Draft | State::Unclaimed) =>
             {

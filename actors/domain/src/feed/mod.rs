@@ -101,8 +101,8 @@ impl Feed {
         if batch.items.len() > BATCH_MAX {
             return Err(refuse(CALL_TOO_LARGE).with("messages", format!("at most {BATCH_MAX}")));
         }
-        // This includes a former leader's batch, and a retry of one that was accepted but whose reply was
-        // lost.
+        // Ignore the batch unless the feed has room and the batch continues from its cursor. This rejects a
+        // former leader's batch, and a retry of one that was accepted but whose reply was lost.
         if !self.root.takes() || batch.after != self.root.cursor || batch.through <= batch.after {
             return Ok(decided(Vec::new(), Reply::Taken(false)));
         }
@@ -126,8 +126,8 @@ impl Feed {
         Ok(decision)
     }
 
-    /// Sends the messages of `held` that are next for their key, up to the limits. Their answers trigger
-    /// sending the rest.
+    /// Sends the oldest message of each ordering key in `held` to the channel, unless it is already there,
+    /// within [`OUT_MAX`] and [`AT_ONCE`]. The channel's answers trigger sending the rest.
     fn send<'a>(&self, held: impl Iterator<Item = &'a Arc<Held>> + Clone, decision: &mut Decision<Self>) {
         let Some(settings) = &self.root.settings else { return };
         let room = OUT_MAX.saturating_sub(held.clone().filter(|one| one.out).count()).min(AT_ONCE);

@@ -98,7 +98,7 @@ pub enum Command {
     Stored { facts: FileInfo, reader: Reader },
 }
 
-// This counts as completion, because free space was checked before the upload began.
+// This is allowed while new work is blocked, because free space was checked before the upload began.
 rows! { Command {
     Self::Stored { .. } => completes(&[], NODE).since(level::DOCUMENTS),
 } }
@@ -141,7 +141,8 @@ fn decision(event: Event, until_ms: Option<i64>, sends: Vec<Send>) -> Decision<F
     Decision { events: vec![event], reply: Reply::None, sends, timers: vec![timer] }
 }
 
-/// Returns when a file with this many references is removed: never, unless it has none.
+/// Returns the time at which to remove the file: the end of a retention period that starts now. Returns
+/// `None` if anything still refers to the file.
 fn until(references: u64, context: &Context<'_>) -> Option<i64> {
     let days = if level::allows(context.level, level::OFFICES) {
         RETENTION_DAYS_WITH_OFFICES
@@ -169,7 +170,7 @@ impl Entity for File {
 
     fn decide(&self, command: &Command, context: &Context<'_>) -> Result<Decision<Self>, Refusal> {
         let Command::Stored { mut facts, reader } = command.clone();
-        // A printed form stays one even if somebody uploads the same bytes.
+        // A form that a node rendered retains its HTML type even if somebody later uploads the same bytes.
         if let Some(kept) = self.root.kept.as_ref().filter(|kept| kept.media == Media::Html) {
             (facts.media, facts.pages) = (kept.media, kept.pages);
         }

@@ -58,7 +58,8 @@ pub struct DataKind {
     /// How long an answer is useful, in milliseconds. If `None`, the channel's setting applies.
     pub expires_ms: Option<i64>,
     pub fields: Vec<Field>,
-    /// The names of fields of which exactly one must be sent. If empty, there is no such rule.
+    /// The names of alternative fields: a request must fill in exactly one of them. Empty if this kind has no
+    /// alternative fields.
     pub one_of: Vec<String>,
     pub proposals: Vec<Proposal>,
 }
@@ -70,12 +71,13 @@ pub struct Scope {
     pub receivers: Vec<ReceiverKind>,
 }
 
-/// A rule that proposes a request for certain cases, with the reason.
+/// A rule that recommends requesting a data kind for certain cases, with the reason shown to the officer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Proposal {
     pub scope: Scope,
-    /// Document codes, one of which must be an interagency document of the service that the applicant has not
-    /// supplied. If empty, there is no such condition.
+    /// Document codes that restrict the proposal. It then applies only if the service lists one of them as
+    /// obtainable by interagency request, and the applicant has not supplied it. If the list is empty, the
+    /// proposal applies to every case in `scope`.
     pub documents: Vec<String>,
     pub reason: Text,
 }
@@ -89,7 +91,8 @@ pub struct Field {
     pub hint: Text,
     pub holds: FieldType,
     pub required: bool,
-    /// The name of the source that prefills the field, as in the module file. Empty if there is none.
+    /// The case or officer data that prefills the field, as named in the module file, e.g. `applicant.name`.
+    /// Empty if the field has no such source.
     pub fill: String,
     /// The value used when `fill` yields nothing.
     pub default: String,
@@ -131,7 +134,8 @@ pub enum FieldType {
 pub struct Choice {
     pub value: String,
     pub label: Text,
-    /// The `fill` result that selects this choice. If empty, only a result equal to `value` does.
+    /// An alternative text that selects this choice when the field is prefilled or typed, in addition to
+    /// `value` and the Russian label. May be empty.
     pub when: String,
 }
 

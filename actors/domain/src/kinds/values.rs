@@ -47,7 +47,8 @@ impl FieldErrors {
 /// A permitted length of an identifier, and the validator for that length.
 type Form = (u8, fn(&str) -> validators::Check);
 
-/// Validates an identifier that has one of two lengths and check digits.
+/// Validates the length and check digits of an identifier that has two forms, such as an ИНН, and returns its
+/// digits. `only` is the single length to accept, or 0 for both. `name` is used in error messages.
 fn checked(typed: &str, name: &str, only: u8, checks: [Form; 2]) -> Result<Value, Text> {
     let digits = typed::digits(typed);
     let allowed: Vec<_> = checks.into_iter().filter(|(length, _)| only == 0 || *length == only).collect();

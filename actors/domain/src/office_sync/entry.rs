@@ -50,8 +50,9 @@ pub struct Request {
     pub id: Uuid,
     /// The hash of the request's method and body.
     pub hash: [u8; 32],
-    /// Set if the request id was created before the link failed. The cluster may then have executed it too,
-    /// after this log index.
+    /// The log index that the office's replica had reached, if the request may have reached the cluster
+    /// before the link failed. Replay can search the entity's history after this index to avoid applying the
+    /// request twice.
     pub perhaps_after: Option<u64>,
 }
 

@@ -26,8 +26,8 @@ const GENERATIONS_MAX: u64 = 1_000;
 const SECRET_BYTES: usize = 32;
 
 impl Server {
-    /// Returns true if the cursor `told` refers to the journal of the process with this pass. Copies of an
-    /// admitted server's disk may have diverged, and each syncs from its own position.
+    /// Returns true if the sync cursor (`told`) is known to be a position in the journal of the process that
+    /// presents this pass. It may not be for an admitted server, since copies of its disk may have diverged.
     pub fn follows(&self, pass: &Pass) -> bool {
         !self.anew
             && (self.stage != Stage::Admitted || (self.starts, self.start) == (pass.starts, pass.start))
@@ -169,16 +169,16 @@ impl Work<'_> {
         if status == PassStatus::Admitted {
             return Ok(());
         }
-        // Ignore what this start has synced since: an attach request that timed out may arrive after the
-        // syncs that followed it.
+        // Compare the server's journal with the cursor as of this process's first attach, not the current
+        // one. A delayed attach request may arrive after entries that were written later have been synced.
         let synced_before = if status == PassStatus::Unattached { server.told } else { server.told_before };
         if written.is_some_and(|written| written < synced_before) {
             // The server runs from an old disk image and would reuse sequences and case numbers.
             self.fence();
             return Ok(());
         }
-        // A joining process also attaches to get the secret. Only one that has unlocked its disk actually
-        // runs the office.
+        // Record the server's feature level only once it has unlocked its disk and so runs the office. A
+        // process that is still joining attaches only to get the disk secret.
         let knows = if written.is_some() { knows } else { server.knows };
         self.put(Server {
             starts: pass.starts,

@@ -59,7 +59,8 @@ impl Work<'_> {
             return Err(refuse(FIELD_INVALID).with("entries", format!("at most {ENTRIES_MAX}, without gaps")));
         }
         if let Some(first) = batch.entries.first().filter(|_| !server.follows(&batch.pass)) {
-            // The server may never have learned that its last batch arrived.
+            // If the batch contains the entry at the cursor, it is a resend from the same journal, and the
+            // cursor remains valid.
             let taken = |entry: &Arc<Entry>| (entry.sequence, entry.at_ms) == (server.told, server.told_ms);
             if !batch.entries.iter().any(taken) {
                 // Otherwise the cursor and its time belong to another copy of the disk, so reset both.
@@ -139,7 +140,8 @@ impl Work<'_> {
                 OfflineAction::Queue(_) | OfflineAction::Draft(_) | OfflineAction::Account(_) => return,
             }
             if let Some(request) = &mut late.request {
-                // Another copy of the disk may have synced this request at any time.
+                // Another copy of the disk may have synced this request at any time, so search the entity's
+                // history for a duplicate from the beginning.
                 request.perhaps_after = Some(0);
             }
         }

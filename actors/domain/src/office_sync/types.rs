@@ -51,7 +51,8 @@ pub struct SyncBatch {
     pub pass: Pass,
     /// The entries, in order and without gaps. Those already synced are skipped.
     pub entries: Vec<Arc<Entry>>,
-    /// True if the server no longer has any earlier entries.
+    /// True if the batch starts at the oldest entry that the server still has. A gap before it is then
+    /// reported as lost entries rather than refused.
     pub oldest: bool,
     /// The (series, position) below which the server has used all of its case numbers.
     pub numbers_below: (u64, u64),
@@ -105,8 +106,8 @@ pub enum Command {
     },
 }
 
-// These all count as completion: what an office has accepted is synced even when disks are full or power
-// fails.
+// All of these are allowed while new work is blocked, so that an office's offline work is synced even when
+// disks are full or power fails.
 rows! { Command {
     Self::Invite { .. } => completes(&["/okno.v1.OfficeService/InviteMachine"], ADMINS).since(level::OFFICES),
     Self::GiveUp => completes(&["/okno.v1.OfficeService/GiveUpMachine"], ADMINS).since(level::OFFICES),

@@ -28,8 +28,8 @@ impl Queue {
             Command::Book { .. } | Command::CancelBooking { .. } | Command::Attended { .. } => {
                 self.command(command, at)
             }
-            // Every workstation looks lost from the cluster. Accept the report, or the attendance task would
-            // keep repeating it.
+            // While the link is down, every workstation looks lost from the cluster. Accept the report but
+            // start no grace period. If it were refused, the leader would keep repeating it.
             Command::Unattended { window, term } => {
                 let mut decision = self.unattended(window, *term, at)?;
                 decision.timers.clear();
@@ -57,7 +57,8 @@ impl Queue {
             draft.events.push(Event::Alone(offline));
         }
         if offline {
-            // The link was lost, not the workstations. If one really was, the office knows and will sync it.
+            // Cancel the running grace periods: the workstations only looked lost because the link failed. If
+            // one really was lost, the office will sync that.
             let missed = self.desks().filter(|desk| desk.unattended.is_some_and(|missed| !missed.over));
             let back = missed.map(|desk| WindowRecord { unattended: None, ..desk.clone() });
             draft.events.extend(back.map(Arc::new).map(Event::WindowChanged));

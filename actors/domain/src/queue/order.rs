@@ -15,7 +15,8 @@ use super::{Queue, Ticket, TicketRef, builder::QueueContext};
 use crate::directory::Window;
 use jiff::civil::Date;
 
-/// Identifies a lane by the window that its tickets are bound to (empty if none) and their group's prefix.
+/// Identifies a lane: the waiting tickets that the same windows may call. It consists of the window that they
+/// are bound to (empty if none) and their group's prefix.
 pub(super) type Lane = (String, char);
 
 /// The sort key of a waiting ticket within its lane.

@@ -28,9 +28,11 @@ use crate::{
 use jiff::civil::Date;
 use std::{borrow::Cow, sync::Arc};
 
-/// How far an office's clock may be ahead of the cluster's when a day begins.
+/// How far an office's clock may be ahead of the cluster's, in milliseconds. Entries for a new day are
+/// accepted this long before the cluster reaches the office's midnight.
 const AHEAD_MS: i64 = 5 * MINUTE_MS;
-/// The time within which a visitor presses again after a kiosk gave no answer.
+/// The maximum time, in milliseconds, between two otherwise identical tickets that count as one visit: the
+/// visitor pressed the kiosk's button again after getting no answer.
 const RETRY_MS: u64 = MINUTE_MS.unsigned_abs();
 /// The maximum number of window records that synced entries may create.
 const DESKS_MAX: usize = 1_000;
@@ -146,7 +148,8 @@ impl Replayer<'_> {
                 ticket.revision = own.revision;
                 ticket.counted_before =
                     own.counted_before || (own.state.is_final() && moved.what != Move::CaseLinked);
-                // The cluster's board shows the ticket at a window that the office never sent it away from.
+                // In the cluster, the ticket is at a window that the office's move does not involve. Return
+                // it to the queue first, so that the board stops showing it there.
                 if let Some(window) = own
                     .state
                     .occupies()
@@ -158,7 +161,7 @@ impl Replayer<'_> {
             // Either the ticket's day is over and it was closed, counted and swept, or its issue was refused
             // and a task reports that.
             None if synced.ticket.day != self.today => return Ok(()),
-            // A restore has lost the ticket's issue.
+            // The cluster lost today's ticket in a restore, so issue it again before applying the move.
             None => {
                 let taken = self.give(Ticket { state: TicketState::Waiting, ..synced.clone() }, 0);
                 (ticket.sequence, ticket.revision, ticket.counted_before) =
@@ -196,7 +199,8 @@ impl Replayer<'_> {
         }) {
             return;
         }
-        // The same request may have got a later number in the cluster. That ticket is not a separate visit.
+        // The cluster may have executed the same request and issued a higher number. Find that duplicate
+        // ticket, so that it does not count as a separate visit.
         let twice = self.repeated || synced.booking.is_some();
         let later = queue.tickets.range(synced.ticket.clone()..).map(|(_, ticket)| ticket);
         let mut later =
@@ -237,8 +241,8 @@ impl Replayer<'_> {
         self.draft.moved(Ticket { sequence, revision, counted_before: false, ..ticket }, Move::Taken, "")
     }
 
-    /// Returns a ticket to the queue from a window where the office does not have it. Returns its new
-    /// revision.
+    /// Returns a ticket to the queue because it is at `window` in the cluster but not in the office. Returns
+    /// the ticket's new revision.
     fn send_back(&mut self, ticket: &Ticket, window: &str) -> u32 {
         let waits = Ticket { state: TicketState::Waiting, calls: 0, ..ticket.clone() };
         self.draft.moved(waits, Move::Returned, window).revision
@@ -253,8 +257,8 @@ impl Replayer<'_> {
             room && is_name(&synced.window) && is_name(&synced.officer) && is_timestamp(grace_ms),
             "window",
         )?;
-        // Leases belong to the cluster. A workstation that holds one is present, and the attendance task will
-        // not report that again.
+        // Only the cluster tracks leases. Ignore the office's "unattended" flag if the workstation holds one:
+        // it is present, and no further report would clear the flag.
         let leased = own.is_some_and(|own| own.leased);
         let desk =
             WindowRecord { leased, unattended: synced.unattended.filter(|_| !leased), ..synced.clone() };
@@ -374,8 +378,8 @@ fn same_visit(one: &Ticket, other: &Ticket) -> bool {
         && (one.booking.is_some() || one.taken_by == other.taken_by)
 }
 
-/// Returns true if the tickets' progress differs only in times. Every move changes something else, so both
-/// have then had the same move.
+/// Returns true if two tickets have the same state, window, counters and note, ignoring timestamps. Every
+/// move changes one of these, so a match means that the cluster has already made the office's move.
 fn same_progress(one: &Ticket, other: &Ticket) -> bool {
     let ending = |ticket: &Ticket| match ticket.state {
         TicketState::Finished { begun_ms, .. } => (begun_ms.is_some(), None),

@@ -25,14 +25,16 @@ use crate::{
 };
 use jiff::civil::Date;
 
-/// The size of each generation's range of sequences.
+/// The number of ticket or board sequences reserved for each cluster generation.
 const SEQUENCES: u64 = 1 << 32;
-/// The assumed maximum of numbers that a prefix used on the day before a restore. The busiest prefixes of a
-/// large office reach about 300 a day.
+/// The highest ticket number that a prefix is assumed to have reached earlier on the day of a restore.
+/// Numbering resumes above it. The busiest prefixes of a large office reach about 300 a day.
 const DAY_USED: u32 = 500;
-/// The distance between the first numbers after successive restores, in case there are several in a day.
+/// How much higher ticket numbering resumes after each further restore, in a cycle of four, so that several
+/// restores in one day do not issue the same numbers.
 const RESTORE_SPACING: u32 = 125;
-/// The count of numbers skipped if a prefix had used more than expected.
+/// The count of ticket numbers skipped if a prefix is already past the number at which it would resume after
+/// a restore.
 const SKIPPED: u32 = 100;
 /// The modulus whose remainder distinguishes the booking codes of different generations. It is prime, so few
 /// generation differences collide.
@@ -65,7 +67,8 @@ pub(super) fn code(random: u32, codes: u32, offline: bool, context: &Context<'_>
 }
 
 impl Root {
-    /// Makes this day's ticket numbers continue after a gap, even if they already follow one.
+    /// Skips the ticket numbers that an abandoned office server may have issued on `day`. If numbers were
+    /// already skipped that day, it skips more.
     pub(super) fn skip_numbers(&mut self, day: Date) {
         self.hall_lost = Some(day);
         let of_day = self

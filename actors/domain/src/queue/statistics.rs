@@ -35,7 +35,7 @@ pub const OTHERS: &str = "…";
 /// The maximum number of tallies folded per sweep, which keeps its commit below 256 KiB.
 pub const FOLD_PARTS_MAX: usize = 64;
 
-/// The histogram's ranges, as (end of range, bucket width).
+/// The histogram's consecutive ranges, as (end of range, bucket width) in milliseconds.
 const RANGES: [(i64, i64); 3] = [(10 * MINUTE_MS, 10_000), (HOUR_MS, 30_000), (4 * HOUR_MS, 2 * MINUTE_MS)];
 
 /// Returns the histogram bucket of a duration.
@@ -52,7 +52,8 @@ pub fn bucket(duration_ms: i64) -> u16 {
     u16::try_from(first).unwrap_or(u16::MAX)
 }
 
-/// Returns the upper end of a bucket, or the lower end for the last, unbounded one.
+/// Returns the duration in milliseconds at which a histogram bucket ends. For the last, unbounded bucket,
+/// returns its start.
 pub fn upper_ms(bucket: u16) -> i64 {
     let mut left = i64::from(bucket);
     let mut from = 0;

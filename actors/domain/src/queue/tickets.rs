@@ -208,9 +208,10 @@ impl Queue {
         }
         let catalogue = || at.context.catalogue.service(service)?.group.chars().next();
         let own = at.settings.prefix(service).or_else(catalogue).unwrap_or(general);
-        // A service may have a purpose's prefix from before that was refused, so e.g. the results window
-        // would call its visitors. They join those who name no service, if a window serves that group. This
-        // waits for the feature level, because older leaders use the old prefix.
+        // Older catalogues may give a service a prefix that is reserved for a purpose, so that e.g. the
+        // results window would call its visitors. Give them the prefix for applicants without a service
+        // instead, if a window serves it. This depends on the feature level, because older leaders use the
+        // service's own prefix.
         let moved = level::allows(at.context.level, level::CALENDARS) && Purpose::has_prefix(own);
         if moved && self.is_served(general, at) { general } else { own }
     }

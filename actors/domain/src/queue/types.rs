@@ -337,7 +337,7 @@ pub struct Ticket {
     /// A note for staff only. It is not shown in the hall or sent to external systems.
     #[serde(with = "Since::<4>")]
     pub note: String,
-    /// True if statistics skip its end, because offline sync reopened it or found it a duplicate.
+    /// True if the ticket's end is not counted in statistics: offline sync reopened it or found a duplicate.
     #[serde(with = "Since::<8>")]
     pub counted_before: bool,
 }

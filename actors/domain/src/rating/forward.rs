@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 
 pub(super) const TIMER: &str = "pass";
 pub(super) const FORGET: &str = "forget";
-/// The bounds of the retry delay, which otherwise equals the rating's age. A channel that is missing for a
-/// month is tried four times a day per rating.
+/// The minimum and maximum delay before a parcel is sent again, in milliseconds. Within these bounds, the
+/// delay equals the rating's age, so an old rating is retried four times a day.
 const PAUSE_MS: (i64, i64) = (MINUTE_MS / 12, 6 * HOUR_MS);
 /// The maximum number of response bodies tracked per parcel, so that they can be deleted after the retention
 /// year.

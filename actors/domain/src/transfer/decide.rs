@@ -153,8 +153,8 @@ impl Transfer {
     }
 
     fn store_print(&self, revision: u32, file: &FileRef) -> Decided {
-        // A signed sheet is never replaced. Until then the latest one counts, since a document may have
-        // arrived or a name been corrected.
+        // Never replace the printed sheet after the handover, because it is signed. Until then a new print
+        // replaces it, since a document may have arrived or a name been corrected.
         if self.print().is_some_and(|print| self.root.handed.is_some() || print.file.id == file.id) {
             return Ok((Vec::new(), Vec::new()));
         }
@@ -257,7 +257,8 @@ impl Transfer {
     }
 
     fn apply_report(&self, line: &Line, report: &Report, now_ms: i64) -> Event {
-        // A case on the signed sheet stays on the register.
+        // After the handover, a case on the signed sheet cannot leave the register. If it reports that it was
+        // not handed over, mark it as astray.
         let signed = self.root.handed.is_some() && line.stands != LineStatus::Off;
         let status = match report.stands {
             LineStatus::Off | LineStatus::Listed if signed => LineStatus::Astray,

@@ -67,7 +67,7 @@ pub enum Command {
 
 rows! { Command {
     Self::Open { .. } => begins(&["/okno.v1.HandoverService/OpenTransfer"], OPERATOR).since(DOCUMENTS),
-    // These count as completion, because the terms of accepted cases are running.
+    // These are allowed while new work is blocked, because the terms of accepted cases are running.
     Self::Add { .. } => completes(&["/okno.v1.HandoverService/AddToTransfer"], OPERATOR).since(DOCUMENTS),
     Self::Remove { .. } => completes(&["/okno.v1.HandoverService/RemoveFromTransfer"], OPERATOR).since(DOCUMENTS),
     Self::KeepPrint { .. } => completes(&["/okno.v1.HandoverService/PrintTransfer"], OPERATOR).since(DOCUMENTS),
@@ -102,7 +102,8 @@ pub enum LineStatus {
     PapersBack,
     /// The unclaimed result was returned to the authority.
     Returned,
-    /// The case is on the signed sheet, but changed state at the moment of the handover.
+    /// The case is on the signed sheet, but did not record the handover because its state changed at the same
+    /// moment.
     Astray,
 }
 

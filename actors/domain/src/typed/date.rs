@@ -37,7 +37,8 @@ pub fn date(text: &str) -> Option<Date> {
         // The English order, as in "February 1, 2026".
         [month, day, year] if year.len() == 4 && month_by_name(month).is_some() => (day, month, year),
         [day, month, year] if year.len() == 4 => (day, month, year),
-        // No plausible year starts with a month's number, so YYYYMMDD and DDMMYYYY cannot be confused.
+        // In eight digits, the fifth and sixth are either a month (YYYYMMDD) or a century (DDMMYYYY). No
+        // plausible century is 12 or less.
         [all] if all.len() == 8 && all.is_ascii() && &all[4..6] <= "12" => (&all[6..], &all[4..6], &all[..4]),
         [all] if all.len() == 8 && all.is_ascii() => (&all[..2], &all[2..4], &all[4..]),
         _ => return None,

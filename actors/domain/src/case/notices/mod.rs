@@ -73,10 +73,11 @@ pub struct Notice {
     /// The notice's number within the case, from 1.
     pub number: u32,
     pub occasion: Occasion,
-    /// Distinguishes repeats of the same occasion. It is the step's number, or the time at which documents
-    /// were requested.
+    /// A value that distinguishes repeats of the same occasion, such as two suspensions. It is the number of
+    /// the step that caused the notice or, for a request for documents, the time of that request.
     pub about: i64,
-    /// The number of the choice under which the notice was created.
+    /// The number of the applicant's choice of addresses ([`Choice::number`]) under which the notice was
+    /// created.
     pub choice: u32,
     pub way: Method,
     pub to: String,
@@ -149,12 +150,13 @@ impl NoticeStatus {
     }
 }
 
-/// The new state of the notices that changed. If there are none, only the timer was set.
+/// An event with the new state of the notices that changed. If the list is empty, the decision only set the
+/// notice timer.
 #[derive(Debug, Clone, Eq, Default, Serialize, Deserialize)]
 pub struct Noticed {
     pub notices: Vec<Arc<Notice>>,
-    /// Bodies to write (`Some`) or delete (`None`), by number. They only pass from the decision to their own
-    /// rows and are never journaled.
+    /// The notices' request bodies to write (`Some`) or delete (`None`), by body number. The commit stores
+    /// them in separate rows, and the journaled event omits them.
     #[serde(skip)]
     pub orders: Vec<(u64, Option<Content>)>,
 }
@@ -256,7 +258,7 @@ impl Case {
         Ok(decision)
     }
 
-    /// Schedules a notice round if the decision may change what there is to notify about.
+    /// Sets the notice timer if the decision may change what the applicant must be notified about.
     pub(super) fn with_notices(&self, mut decision: Decision<Self>, context: &Context<'_>) -> Decision<Self> {
         let wanted = self.choice().is_some_and(|choice| choice.to != Addresses::default());
         if (wanted || self.notices().next().is_some())
@@ -308,7 +310,7 @@ impl Case {
 fn answered(mut notice: Notice, answer: &ChannelAnswer, now_ms: i64) -> Notice {
     let line = |text: &String| text.chars().take(LINE_MAX).collect();
     notice.fate = match (&answer.outcome, &notice.fate) {
-        // This includes a notice that was recalled too late.
+        // The notice counts as sent even if the case tried to withdraw it, but too late.
         (Outcome::Answered, _) => NoticeStatus::Sent,
         (Outcome::Withdrawn | Outcome::Expired, NoticeStatus::Recalled(why)) => NoticeStatus::Dropped(*why),
         // Either quiet hours began or the retry period ended. The next round determines which.

@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 
 /// The local hour of the reminder that storage is ending, unless quiet hours delay it.
 const REMIND_HOUR: i8 = 10;
-/// The maximum length of a template value, in characters. With the limit on templates, it keeps an order far
-/// below the maximum body size.
+/// The maximum length of a value inserted into a notice template, in characters. With the limit on templates,
+/// it keeps a notice's request far below the maximum body size.
 const FACT_MAX: usize = 1_000;
 
 /// An occasion for a notice that currently applies to the case.
@@ -81,7 +81,8 @@ impl Case {
                 let ending = ready.zip(*keep_until).and_then(|(ready, last)| {
                     let day = plus_days(last, -i32::from(rules.remind_days));
                     let since_ms = local_hour_ms(day, REMIND_HOUR, place.office.utc_offset_minutes);
-                    // If the storage term is this short, the first notice is enough.
+                    // Skip the reminder if it would fall on or before the day the result became ready. The
+                    // "ready" notice is then enough.
                     let ending = News { occasion: Occasion::StorageEnding, since_ms, ..ready };
                     (day > place.date(ready.since_ms)).then_some(ending)
                 });
@@ -101,7 +102,8 @@ impl Case {
         news.into_iter().flatten().collect()
     }
 
-    /// Returns the end of the last day that a notice would state. After that, "come by …" is no longer true.
+    /// Returns the time at which the case's current notices become outdated: the local midnight after the
+    /// last day to collect the result or to supply documents. Returns `None` if the case has no such day.
     pub(super) fn news_end_ms(&self, place: &TermContext<'_>) -> Option<i64> {
         let last = match &self.root.life {
             Lifecycle::ReadyForIssue { keep_until, .. } => *keep_until,

@@ -14,8 +14,8 @@ use crate::{
 };
 use std::sync::Arc;
 
-/// The base number of notice orders among a case's bodies. Lower numbers belong to the bodies of interagency
-/// requests.
+/// The offset of the body numbers under which a case stores its notices' requests. Lower numbers belong to
+/// the bodies of interagency requests.
 const FIRST_ORDER: u64 = 1 << 32;
 /// How long a notice waits for the case number, which usually arrives from the office's queue at once.
 const NUMBER_WAIT_MS: i64 = MINUTE_MS;
