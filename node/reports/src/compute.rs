@@ -301,8 +301,8 @@ impl<'a> Scan<'a> {
 #[derive(Default)]
 struct RowAggregates {
     places: HashMap<u128, usize, ahash::RandomState>,
-    /// For each row: its key numbers packed 32 bits each, its aggregates by measure, and its number of
-    /// corrections.
+    /// For each row: the number of its key in each grouping dimension (see `Axis`), packed 32 bits each; its
+    /// aggregates by measure; and its number of late facts.
     rows: Vec<(u128, Vec<Aggregate>, u32)>,
     corrections: BTreeMap<Date, (u32, i64)>,
 }

@@ -134,8 +134,9 @@ pub(crate) struct Axis<'a> {
     catalogue: &'a Catalogue,
     pub keys: Vec<String>,
     numbers: BTreeMap<String, u32>,
-    /// The cached key numbers, indexed by interned name or by hour. The second half is for the authority
-    /// names written in requests.
+    /// The cached key numbers, indexed by a record's interned name or by its hour. An authority name typed in
+    /// a request uses its index plus the number of names, because the same string resolves differently as a
+    /// service code.
     cache: Vec<u32>,
     today: Option<u32>,
 }

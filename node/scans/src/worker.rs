@@ -99,7 +99,7 @@ impl Worker {
         }
     }
 
-    /// Page `number` (from 1) as a JPEG, turned by `turn` quarters clockwise.
+    /// Renders page `number` (from 1) as a JPEG, rotated clockwise by `turn` quarter turns.
     pub fn draw(&self, input: impl Read, number: u32, turn: u8, size: Size) -> Result<Vec<u8>, Error> {
         let mut picture = Vec::new();
         self.run(Job::Draw { number, turn, size }, [Ok(input)], &mut picture)?;

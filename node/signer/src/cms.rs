@@ -125,7 +125,8 @@ struct Parsed<'a> {
 struct SignerInfo<'a> {
     certificate: X509,
     digest_name: Item<'a>,
-    /// The signed attributes as they came, and the digest of the content that they state.
+    /// The signed attributes in their original encoding, and the content digest that they declare. `None` if
+    /// the signature has no signed attributes.
     attributes: Option<(&'a [u8], &'a [u8])>,
     signature: &'a [u8],
 }
@@ -172,7 +173,7 @@ fn signer_info<'a>(signer: Item<'a>, carried: &[(&[u8], X509)]) -> Option<Signer
     })
 }
 
-/// The value of an attribute that must be there exactly once.
+/// Returns the value of the attribute with the OID `name`, or `None` unless there is exactly one such value.
 fn only<'a>(attributes: Item<'a>, name: &[u8]) -> Option<Item<'a>> {
     let mut found = Vec::new();
     for attribute in attributes.parts(FIRST)? {
@@ -184,7 +185,7 @@ fn only<'a>(attributes: Item<'a>, name: &[u8]) -> Option<Item<'a>> {
     found.pop().filter(|_| found.is_empty())
 }
 
-/// The issuer's name and the serial number of a certificate, each as encoded there.
+/// Returns the encoded issuer name and serial number of a DER certificate.
 pub fn issuer_and_serial(certificate: &[u8]) -> Option<(&[u8], &[u8])> {
     let fields = Item::read(certificate)?.parts(SEQUENCE)?.first()?.parts(SEQUENCE)?;
     let after_version = usize::from(fields.first()?.tag == FIRST);

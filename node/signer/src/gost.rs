@@ -9,7 +9,7 @@ use openssl::pkey::{PKey, PKeyRef, Private};
 use openssl::pkey_ctx::PkeyCtx;
 use openssl::x509::{X509, X509Ref};
 
-/// A key with its certificate, and those of its issuers that go into CMS signatures.
+/// A private key with its certificate, and the issuers' certificates to include in CMS signatures.
 pub struct Key {
     pub private: PKey<Private>,
     pub certificate: X509,
@@ -33,7 +33,7 @@ pub fn failure(error: impl std::fmt::Display) -> Refusal {
     Refusal::new(Reason::Failure, error.to_string())
 }
 
-/// The digest that goes with a key.
+/// Returns the digest algorithm for a GOST R 34.10-2012 key of 256 or 512 bits. Any other key is refused.
 pub fn algorithm_of<T>(key: &PKeyRef<T>) -> Result<Algorithm, Refusal> {
     match Nid::from_raw(key.id().as_raw()).short_name() {
         Ok("gost2012_256") => Ok(Algorithm::Gost256),

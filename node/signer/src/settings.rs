@@ -42,7 +42,8 @@ pub enum WithoutList {
 pub struct KeyFiles {
     /// PKCS#8 in PEM, without a password.
     pub key: PathBuf,
-    /// The key's certificate, and after it those of its issuers, if they shall go into CMS signatures.
+    /// The file with the key's certificate, optionally followed by issuers' certificates to include in CMS
+    /// signatures.
     pub certificate: PathBuf,
 }
 

@@ -26,9 +26,9 @@ const DAY: i64 = 86_400;
 const GOOD: (i64, i64) = (-800, 3650);
 const EXPIRED: (i64, i64) = (-400, -30);
 
-/// The СНИЛС in `officer`, `expired`, `revoked` and `foreign`.
+/// The СНИЛС in the trial certificates named `officer`, `expired`, `revoked` and `foreign`.
 pub const OFFICER_SNILS: &str = "11223344595";
-/// The СНИЛС in `colleague`.
+/// The СНИЛС in the trial certificate named `colleague`.
 pub const COLLEAGUE_SNILS: &str = "12345678964";
 
 type Subject = &'static [(&'static str, &'static str)];
@@ -154,7 +154,7 @@ fn new_key() -> Result<PKey<Private>> {
     const CRYPTOPRO_A: &[u8] = b"\x2a\x85\x03\x02\x02\x23\x01";
     let mut secret = [0; 32];
     openssl::rand::rand_priv_bytes(&mut secret)?;
-    // Little-endian: this keeps it below the order of the curve.
+    // Clear the top bit of the little-endian number, so that the key is below the order of the curve.
     secret[31] &= 0x7f;
     let curve = encode(SEQUENCE, &[&der::oid(CRYPTOPRO_A), &der::oid(&gost::digest_oid(Algorithm::Gost256))]);
     let kind = encode(SEQUENCE, &[&der::oid(&gost::key_oid(Algorithm::Gost256)), &curve]);

@@ -86,7 +86,7 @@ impl Crl {
         })
     }
 
-    /// Serial numbers, and when each was revoked.
+    /// Returns the revocation time of each listed certificate, in seconds since 1970, by serial number.
     pub fn revoked(&self) -> &HashMap<Vec<u8>, i64> {
         &self.revoked
     }
@@ -109,7 +109,8 @@ impl Crl {
 impl Trust {
     pub fn new(trusted: Vec<X509>, lists: Vec<Crl>, without_list: WithoutList) -> Result<Self> {
         let mut store = X509StoreBuilder::new()?;
-        // Whatever the region names is trusted, root or not. Dates are judged below, for the moment asked about.
+        // Trust every configured certificate, even if it is not a root. `validate` checks the dates itself,
+        // for the requested time.
         store.set_flags(X509VerifyFlags::PARTIAL_CHAIN | X509VerifyFlags::NO_CHECK_TIME)?;
         trusted.iter().try_for_each(|certificate| store.add_cert(certificate.clone()))?;
         Ok(Self { store: store.build(), trusted, lists, without_list, chains: Mutex::default() })
@@ -249,7 +250,7 @@ impl Trust {
         Ok(chain)
     }
 
-    /// The trusted authority that has issued a chain's last link, unless it is in the chain already.
+    /// Returns the trusted certificate that issued the chain's last one, unless it is already in the chain.
     fn above(&self, chain: &[X509]) -> Option<&X509> {
         let last = chain.last()?;
         let issued = |by: &X509| {

@@ -52,7 +52,8 @@ impl WarningText {
     }
 }
 
-/// A case cited as evidence for a warning, with the date that is relevant to that warning.
+/// A case cited as evidence for a warning. Depending on the warning, `day` is the case's deadline, or the day
+/// on which its request was sent, its refusal became ready or its draft was opened.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CitedCase {
     pub day: Date,
@@ -110,8 +111,9 @@ fn decimal(number: f64) -> String {
     format!("{number:.1}").replace('.', ",")
 }
 
-/// The recent windows, in working days, that are compared with the preceding weeks, with their labels. One
-/// day detects a sudden change quickly, and five days give a small office enough data to detect one at all.
+/// The recent time spans that are compared with the preceding weeks: the length in working days, and the
+/// Russian and English labels. One day detects a sudden change quickly, and five days give a small office
+/// enough data to detect one at all.
 const RECENT_WINDOWS: [(f64, &str, &str); 2] = [
     (1.0, "За последний рабочий день", "In the last working day"),
     (5.0, "За пять рабочих дней", "In five working days"),

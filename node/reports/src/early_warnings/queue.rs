@@ -15,15 +15,15 @@ use okno_domain::{
     time::{HOUR_MS, MINUTE_MS, local_date},
 };
 
-/// The window over which the arrival rate of a rush is measured. `USUAL_MS` is the window for the normal
-/// rate.
+/// The recent time span over which the arrival rate is measured during a rush. `USUAL_MS` is the span used
+/// otherwise.
 const RUSH_WINDOW_MS: i64 = 30 * MINUTE_MS;
 const USUAL_MS: i64 = 2 * HOUR_MS;
 /// The significance level at which the last half hour counts as a rush. A merely busy half hour is usually
 /// followed by a normal one.
 const RUSH_SIGNIFICANCE: f64 = 1e-3;
 const RUNS: usize = 100;
-/// The number of simulation runs that must exceed the target for a warning.
+/// A warning requires the waiting time target to be exceeded in at least this many of the `RUNS` simulations.
 const BAD_RUNS_MIN: usize = 85;
 /// The number of visitors who must wait too long in a run. One visitor stuck behind a long service is not a
 /// queue problem.

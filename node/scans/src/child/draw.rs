@@ -1,4 +1,4 @@
-//! A PDF of one page as a JPEG, by poppler's `pdftoppm`, under the limits of this process.
+//! Renders a one-page PDF as a JPEG with poppler's `pdftoppm`, which inherits this process's resource limits.
 
 use super::Fault;
 use crate::{Content, Refusal, Size};

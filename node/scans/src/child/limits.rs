@@ -21,7 +21,7 @@ pub fn enter(limits: &Limits) -> io::Result<()> {
     let cpu = limits.cpu.as_secs().max(1);
     let all = [
         (libc::RLIMIT_AS, memory, memory),
-        // The signal of the soft limit says why the process ended.
+        // Set the soft limit lower, so that the process ends with SIGXCPU, which tells the node the cause.
         (libc::RLIMIT_CPU, cpu, cpu + 2),
         // Keep plaintext off the disk by forbidding both files and core dumps.
         (libc::RLIMIT_FSIZE, 0, 0),

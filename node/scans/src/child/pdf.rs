@@ -61,7 +61,7 @@ pub fn check(bytes: &[u8], most: u32) -> Result<u32, Refusal> {
         let side = |key: &[u8]| stream.dict.get_deref(key, &document).and_then(Object::as_i64).unwrap_or(0);
         let pixels = usize::try_from(side(b"Width").saturating_mul(side(b"Height"))).unwrap_or(0);
         let limit = if is_picture {
-            // Four colours of two bytes, and a byte a row.
+            // Allow 9 bytes per pixel: four 16-bit channels, plus at worst one predictor byte per row.
             pixels.saturating_mul(9).clamp(1 << 20, PICTURE_BYTES_MAX)
         } else {
             STREAM_BYTES_MAX.min(left)
@@ -72,7 +72,7 @@ pub fn check(bytes: &[u8], most: u32) -> Result<u32, Refusal> {
         match stream.decompressed_content_with_limit(limit) {
             Ok(content) if !is_picture => left = left.saturating_sub(content.len()),
             Err(error) if inflates(&error) => return Err(Refusal::Inflates),
-            // JPEG, CCITT and the like are unpacked by whoever draws them.
+            // Ignore other errors: formats such as JPEG and CCITT are decoded only when the page is rendered.
             _ => {}
         }
     }
@@ -208,7 +208,8 @@ fn used<'a>(
     let mut new_id_for = HashSet::new();
     while let Some(stream) = streams.pop() {
         let content = stream.get_plain_content_with_limit(STREAM_BYTES_MAX).map_err(|_| DAMAGED)?;
-        // Whatever looks like a name counts, also within a text: nothing that is drawn may be lost.
+        // Treat everything after a slash as a resource name, even inside a string. Retaining an unused
+        // resource is better than dropping one that is drawn.
         for name in content.split(|byte| *byte == b'/').skip(1).map(name_at) {
             let found = lists.iter().filter_map(|(_, list)| list.as_ref()?.get_deref(&name, source).ok());
             let found: Vec<&Object> = found.collect();

@@ -42,7 +42,7 @@ impl From<TiffError> for Refusal {
 
 /// Validates a TIFF by reading every page, and returns the number of pages.
 pub fn check(bytes: &[u8], most: u32) -> Result<u32, Refusal> {
-    // Counting is quick, so it comes first.
+    // Count the pages first, so that a file with too many is refused before any is decoded.
     let mut tiff = Decoder::new(Cursor::new(bytes))?;
     let mut pages = 1;
     while tiff.more_images() {
@@ -142,7 +142,8 @@ fn number(tiff: &mut Tiff<'_>, tag: Tag) -> Option<u32> {
     tiff.find_tag_unsigned(tag).ok().flatten()
 }
 
-/// The strips or tiles of the current page, if PDF knows their compression.
+/// Returns the current page's strips or tiles for embedding without recompression, or `None` if PDF does not
+/// support their compression.
 fn embeddable_parts(tiff: &mut Tiff<'_>, bytes: &[u8]) -> Result<Option<Vec<Part>>, Refusal> {
     let (width, height) = picture::bounded(tiff.dimensions()?)?;
     let compression = number(tiff, Tag::Compression).unwrap_or(1);
@@ -174,7 +175,8 @@ fn embeddable_parts(tiff: &mut Tiff<'_>, bytes: &[u8]) -> Result<Option<Vec<Part
         let data = bytes.get(offset as usize..).and_then(|rest| rest.get(..count as usize)).ok_or(DAMAGED)?;
         let at = (index % columns * across, index / columns * down);
         let part = if compression == JPEG {
-            // The shared tables without their end mark, the strip without its start mark.
+            // Build a complete JPEG from the shared tables, minus their end marker, and the strip, minus its
+            // start marker.
             let whole = match tables.as_deref() {
                 Some([tables @ .., _, _]) => [tables, data.get(2..).ok_or(DAMAGED)?].concat(),
                 _ => data.to_vec(),

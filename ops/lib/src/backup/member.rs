@@ -1,5 +1,5 @@
 //! The last step of a restore: turns a restored database into the nodes of a new cluster, by writing its
-//! founding record, its pinned incarnations and each node's identity.
+//! founding record, its pins (the incarnation that each member must have) and each node's identity.
 //!
 //! Incarnations are derived from the new cluster's id, its members and the exact data (index and hash chain).
 //! Hosts that restore independently therefore compute the same pins if they restored the same data, and

@@ -8,7 +8,8 @@ const PAUSE_MIN: Duration = Duration::from_millis(5);
 
 /// A blocking rate limiter.
 ///
-/// Invariant: the bytes let through since `begun` never exceed `rate` per second by more than one piece.
+/// Invariant: the bytes let through since `begun` exceed what `rate` allows by at most one `consume` call's
+/// bytes, plus those of a pause shorter than `PAUSE_MIN`.
 pub struct Throttle {
     /// The limit in bytes per second; 0 means unlimited.
     rate: u64,

@@ -1,9 +1,9 @@
 //! The power policy: a pure state machine that takes UPS readings and the time, and produces alarms and the
 //! decision to shut down. It reads no clock and does no I/O.
 //!
-//! Each UPS feeds some of the host's power units, and the host needs a minimum number of them. The host *runs
-//! on battery* when the UPSs on mains feed fewer than that. It *must shut down* when the UPSs that are not
-//! critical feed fewer than that.
+//! Each UPS feeds some of the host's power supply units, and the host needs a minimum number of them. The
+//! host *runs on battery* when the UPSs on mains feed fewer than that. It *must shut down* when the UPSs that
+//! can still be relied on (see `Critical`) feed fewer than that.
 //!
 //! Invariants:
 //!
@@ -23,8 +23,8 @@ use std::{
     time::Duration,
 };
 
-/// How long a warning or weakness stays active after it was last seen, so that an intermittent one causes a
-/// single alarm.
+/// How long a [`ReadingWarning`] or [`Weakness`] stays active after it was last seen, so that an intermittent
+/// one causes a single alarm.
 const WARNING_HOLD_MS: u64 = 60_000;
 /// The number of times that mains must return and fail again, within one period on battery, to count as
 /// flapping.

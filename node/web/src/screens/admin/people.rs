@@ -211,7 +211,8 @@ async fn create(admin: Admin, Form(fields): Form<Fields>) -> PageResult<Markup> 
     issue_password(&admin, &fields, 1, &person).await
 }
 
-/// Sets a person's initial password, as call number `n` of the form, and displays it.
+/// Sets a person's initial password and displays it. The call's request id is derived from the form's id and
+/// `n` (see [`forms::meta`]).
 async fn issue_password(
     admin: &Admin,
     fields: &Fields,

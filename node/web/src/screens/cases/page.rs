@@ -101,8 +101,8 @@ async fn show(signed: SignedIn, Path(id): Path<String>) -> PageResult<Markup> {
     Ok(page::full(&signed, &title, content))
 }
 
-/// Returns true if the case is among the user's own. Without the history, nothing more can be known about who
-/// is responsible for it.
+/// Returns true if the case is among the first 200 that the user is responsible for. An offline office uses
+/// this, because it lacks the history that names the responsible officer.
 async fn is_mine(signed: &SignedIn, id: &str) -> bool {
     let mine = By::Officer(OfficerFilter { officer: signed.me.id.clone() });
     list_page(signed, mine, "", 200).await.is_ok_and(|mine| mine.cases.iter().any(|case| case.case_id == id))

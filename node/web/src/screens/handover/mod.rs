@@ -37,7 +37,7 @@ pub fn routes() -> Router<Arc<App>> {
 /// empty field, because a barcode scanner would otherwise append the next number to the previous one.
 #[derive(Default)]
 struct ScanOutcome {
-    /// The message to display, preceded by true for success or false for a refusal.
+    /// The message to display, as (succeeded, text). `None` if no case number was scanned.
     note: Option<(bool, String)>,
     /// The state of the "Ready to hand out at once" checkbox, which is preserved between scans.
     ready: bool,

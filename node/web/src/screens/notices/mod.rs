@@ -31,8 +31,8 @@ use okno_client::v1::{self, CaseState};
 use serde::Deserialize;
 use std::sync::Arc;
 
-/// The call number of the notice choice within a reception's final form. It comes after all documents and
-/// before the acceptance.
+/// The number from which [`forms::meta`] derives the request id of the call that saves the notice choice at a
+/// reception. It is above the documents' numbers and below the acceptance's.
 const CHOICE_CALL: u32 = 999;
 
 pub fn routes() -> Router<Arc<App>> {
@@ -48,7 +48,8 @@ fn default_if_unsupported<T: Default>(answer: PageResult<T>) -> PageResult<T> {
     }
 }
 
-/// Returns the applicant's phone number or e-mail address that suits a channel, or else the representative's.
+/// Returns the applicant's contact for a means of notice, or else the representative's, or an empty string.
+/// `name` is `email`, `call`, or `phone` for text messages, which need a mobile number.
 fn contact(fields: &Fields, name: &str) -> String {
     let (mobile, name) = (name == "phone", if name == "call" { "phone" } else { name });
     let both = [fields.get(name), fields.get(&format!("{REPRESENTATIVE}{name}"))];

@@ -1,7 +1,8 @@
-//! A cache of the cluster's public data and of the responses rendered from it.
+//! A cache of the cluster's public data and of the responses rendered from it. The data is cached per
+//! [`Part`]: the offices, the services, or one month's statistics.
 //!
-//! Invariant: the node is queried at most once per part and lifetime, however many clients are reading and
-//! whether or not they wait for the response.
+//! Invariant: the node is queried for a part at most once until that part expires, however many clients are
+//! reading and whether or not they wait for the response.
 
 use super::month_name;
 use axum::body::Bytes;

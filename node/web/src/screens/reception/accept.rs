@@ -1,9 +1,9 @@
 //! Handles a reception's final button, which creates one case with its documents and accepts or refuses it.
 //! This takes several cluster calls, any of which may be interrupted.
 //!
-//! The draft is sealed first. After that every attempt makes the same calls with the same request ids, so two
-//! tabs, a resubmitted form or another node all produce a single case. A colleague who takes over has
-//! different ids, and therefore searches for the case that was already opened.
+//! The draft is sealed (made read-only) first. After that every attempt makes the same calls with the same
+//! request ids, so two tabs, a resubmitted form or another node all produce a single case. A colleague who
+//! takes over has different ids, and therefore searches for the case that was already opened.
 
 use super::{
     documents,
@@ -30,7 +30,8 @@ use okno_client::v1::{
     review_application_request::{Refuse, Verdict},
 };
 
-/// The call number of the acceptance within a form. It comes after all documents that a case may have.
+/// The number from which [`forms::meta`] derives the acceptance's request id. It is above the number of any
+/// call that adds a document.
 const ACCEPTANCE_CALL: u32 = 1_000;
 
 /// The maximum length of a refusal's reason that the cluster accepts, in characters.
@@ -189,8 +190,8 @@ async fn fill(
         return Ok(Some(lost));
     }
     notices::chosen(&reception.signed, &sent.request, id, &sent.fields).await?;
-    // Use this submission's id rather than the sealed one, so that a retry is decided afresh after a refusal
-    // such as a missing calendar.
+    // Use this submission's request id rather than the one stored in the draft, so that a retry is decided
+    // afresh after a refusal such as a missing calendar.
     let meta = forms::meta(&sent.request, ACCEPTANCE_CALL);
     let step = Some(Step::Accept(v1::AcceptStep {}));
     match reception.signed.call(v1::AdvanceCaseRequest { meta, case_id: id.to_owned(), step }).await {

@@ -113,7 +113,7 @@ pub struct Reception {
     pub fields: Fields,
     /// The fields as currently stored in the cluster.
     stored: Fields,
-    /// The base and case id of the last finished reception with this name.
+    /// The identifier (see [`Self::base`]) and case id of the last finished reception with this name.
     done: Option<(String, String)>,
     revision: u64,
 }
@@ -239,8 +239,8 @@ impl Reception {
 
     /// Fails if a form was rendered for a different reception, which has ended.
     pub fn check_base(&self, base: &str) -> PageResult<()> {
-        // An office's replica does not contain removed drafts. Revision 0 means that none is known, so none
-        // can have ended.
+        // Accept any form at revision 0, where no draft is known. An office's replica omits removed drafts,
+        // so it cannot tell that a reception has ended.
         if self.base() == base || self.revision == 0 {
             return Ok(());
         }
@@ -340,8 +340,8 @@ impl Reception {
         self.settle().await
     }
 
-    /// Stores a state that every attempt of the same acceptance would also store, so losing to a concurrent
-    /// attempt is not an error.
+    /// Stores the fields, treating `DRAFT_CHANGED` as success. It is for changes that any concurrent attempt
+    /// of the same acceptance makes identically.
     async fn settle(&mut self) -> PageResult<()> {
         match self.put().await {
             Err(error) if error.is("DRAFT_CHANGED") => Ok(()),

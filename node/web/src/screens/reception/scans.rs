@@ -39,8 +39,8 @@ pub struct Scans {
     of: BTreeMap<String, Scan>,
 }
 
-/// Returns the name of the scans draft. It includes the reception's base, so the next reception with the same
-/// name gets a new draft.
+/// Returns the name of the scans draft. It depends on [`Reception::base`], so the next reception with the
+/// same name gets a new draft.
 fn name(reception: &Reception) -> String {
     let digest = Sha256::digest(format!("{}\n{}", reception.name, reception.base()));
     format!("scans:{}", hex::encode(&digest[..16]))
@@ -109,7 +109,8 @@ pub fn form(reception: &Reception, row: &str) -> Markup {
     }
 }
 
-/// Returns the key of this reception's uploads, which the acceptance form waits for.
+/// Returns the key that groups this reception's uploads in the page's script. The script holds the acceptance
+/// form back until they have finished.
 pub fn uploads(reception: &Reception) -> String {
     name(reception)
 }

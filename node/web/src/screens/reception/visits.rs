@@ -133,8 +133,8 @@ pub async fn show(signed: SignedIn, Query(query): Query<Fields>) -> PageResult {
             );
             html! { p { small { (message) } } }.into_response()
         }
-        // Report only that the document is unknown, because a new document may belong to a person who is
-        // known by СНИЛС.
+        // Say that the document is unknown, not the person, who may have come before with another document
+        // and be known by СНИЛС.
         None if name == "document" => {
             let message =
                 signed.l.t("С этим документом ещё не приходили", "Nobody has come with this document before");

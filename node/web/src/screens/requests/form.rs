@@ -119,7 +119,8 @@ fn input(
     let hint = if one.hint.is_empty() { usual } else { &one.hint };
     let (check, result_id) = (format!("{action}/check"), format!("checked-{place}"));
     let selector = format!("#{result_id}");
-    // Dates are validated against the other fields, so only when the form is submitted.
+    // Validate while typing, except for free text and dates. Dates depend on the other fields, so they are
+    // validated on submission.
     let checked = !matches!(holds, "text" | "day");
     html! { div data-holds=(holds) {
         @if matches!(holds, "choice" | "document") {

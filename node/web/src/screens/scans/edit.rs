@@ -17,7 +17,7 @@ pub enum Edit {
     Add(Vec<FileRef>),
     /// Rotates a page to an absolute angle, in degrees.
     Turn(String, u32),
-    /// Moves the first page in front of the second.
+    /// Moves one page in front of another. Both are identified by their [`key`], the moved page first.
     Before(String, String),
     After(String, String),
     Remove(String),

@@ -134,12 +134,13 @@ struct State {
     newest: Option<Manifest>,
     taken: u64,
     failed: u64,
-    /// The time of the last backup attempt; `None` if it succeeded.
+    /// The time of the last backup attempt, which delays the next by up to `RETRY_AFTER`. `None` if that
+    /// attempt succeeded or there was none.
     tried: Option<Instant>,
     /// A description of the archive's gap, if it has one. Archiving resumes only after a new backup.
     gap: Option<String>,
     archived: u64,
-    /// The applied index at startup. An archive that does not exist yet may start here.
+    /// The applied index at startup. Until something is archived, the log after this index is retained.
     unarchived: u64,
     /// The last time at which the archive contained everything that this node had applied.
     caught_up: Option<Instant>,

@@ -242,8 +242,8 @@ impl Chart {
         } }
     }
 
-    /// Renders the first series as a heat map. The points must be in row-major order, with one per element of
-    /// `across` in each row.
+    /// Renders the first series as a heat map. `down` and `across` label the rows and columns, and
+    /// `less_more` the two ends of the legend. The points must be in row-major order, one per cell.
     pub fn heat(&self, down: &[&str], across: &[String], less_more: [&str; 2]) -> Markup {
         let top = self.top();
         let width = (1.0 - NAMES / 100.0) / across.len().max(1) as f64;
