@@ -163,8 +163,8 @@ impl Backend {
         };
         let known = self.platform.level();
         let mut result = self.platform.call(call.clone()).await;
-        // A lagging node cannot encode data for the leader that needs a feature level it has not applied yet.
-        // The refusal is therefore final only after a ReadIndex.
+        // This node may lag, and so have refused the command by an outdated feature level. Catch up with a
+        // ReadIndex, and retry once if the level has risen.
         if matches!(&result, CallResult::Refused(refusal) if refusal.reason == FEATURE_LEVEL_LOW.code) {
             self.platform.read_index(context.deadline).await.map_err(read_failure)?;
             if self.platform.level() > known {
@@ -278,7 +278,7 @@ impl Backend {
 
     /// Refuses the call if the cluster's feature level is below `needed`. Levels never decrease, so a
     /// sufficient local level is accepted at once. A lagging node may have missed an increase, so it refuses
-    /// only after a ReadIndex (refusals are reads).
+    /// only after a ReadIndex.
     pub async fn require_level(&self, context: &CallContext, needed: u32) -> Result<(), Failure> {
         if level::allows(self.platform.level(), needed) {
             return Ok(());
@@ -296,8 +296,8 @@ impl Backend {
         if self.platform.applied_index() >= index {
             return Ok(());
         }
-        // An office server has applied every index that it has issued a token for, so this token is not its
-        // own.
+        // An office server has applied every index that it put in a resume token. A higher index therefore
+        // comes from another server's token, and waiting would not help.
         let Platform::Node(member) = &self.platform else { return Err(Failure::page_token_stale()) };
         let deadline = context.deadline.min(Instant::now() + RESUME_WAIT_MAX);
         match member.cluster.wait_applied(index, deadline).await {

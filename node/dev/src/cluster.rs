@@ -18,7 +18,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-/// The time allowed for the first start of three nodes on a busy host, including pinning and the election.
+/// The time allowed for the first start of three nodes on a busy host, until they have formed a cluster and
+/// elected a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(25);
 /// The timeout of a status call. It is short because a node answers from memory.

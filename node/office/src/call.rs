@@ -28,8 +28,8 @@ const RESPONSE_MARGIN: Duration = Duration::from_millis(40);
 /// The methods with a request stream. A stream is not buffered, so it can be sent only once.
 const BIDI_METHODS: [&str; 2] = ["/okno.v1.WorkstationService/Attach", "/okno.v1.Connectors/AttachConnector"];
 
-/// The first field, which the requests of all mutating methods share. It gives access to `meta` without
-/// knowing the method.
+/// A protobuf message with only field 1, which is `meta` in the request of every mutating method. It gives
+/// access to `meta` without knowing the method.
 #[derive(Clone, PartialEq, Message)]
 struct WithMeta {
     #[prost(message, optional, tag = "1")]

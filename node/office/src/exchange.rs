@@ -36,16 +36,18 @@ const HEDGE_DELAY_MAX: Duration = Duration::from_millis(1_300);
 const NEXT_HEDGE_DELAY: Duration = Duration::from_millis(300);
 /// The delay before a node that failed is tried again.
 const RETRY_DELAY: Duration = Duration::from_millis(150);
-/// The silence after which no further node is tried, because the request may be out of date.
+/// The time without response data after which the request is sent to no further node, because it may be out
+/// of date.
 const HEDGE_WINDOW: Duration = Duration::from_secs(2);
-/// The initial silence after which a request fails. It doubles while nodes accept connections but are still
-/// preparing the response.
+/// The initial time without response data after which a request fails. It doubles, up to `TIMEOUT_MAX`, after
+/// each timeout in which a node accepted the connection but had not responded yet.
 const TIMEOUT_MIN: Duration = Duration::from_secs(3);
 const TIMEOUT_MAX: Duration = Duration::from_secs(12);
 /// The bandwidth of the slowest supported link, in bytes per second. Timeouts are extended by the request's
 /// transfer time at this rate.
 const SLOWEST_LINK_RATE: u64 = 16 * 1024;
-/// How long the exchange avoids the leader after the preferred node failed to respond first.
+/// How long the exchange stops preferring the leader, after the node that it tried first was not the one to
+/// respond.
 const LEADER_BACKOFF: Duration = Duration::from_secs(30);
 /// The interval at which standby connections to the other nodes are opened, so that a failover needs no
 /// handshake.
@@ -71,7 +73,8 @@ struct NodeResponse {
 
 /// The progress of one sync request, shared by its attempts at all nodes.
 struct Progress {
-    /// The start of the current silence, not counting the request's own transfer time.
+    /// The time from which the timeouts count: the last arrival of response data, or else the estimated end
+    /// of the request's own transfer.
     silent_since: Mutex<Instant>,
     /// True if a node accepted a new connection for this request.
     reached: AtomicBool,

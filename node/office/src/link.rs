@@ -33,7 +33,8 @@ const RETRY_DELAY: Duration = Duration::from_millis(250);
 const ADMITTED_DELAY: Duration = Duration::from_secs(1);
 /// The maximum backoff after refusals. Each refusal adds a line to a node's security log.
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
-/// The maximum interval between updates of the office's time to the pages.
+/// The maximum interval at which the office's status and current time are published to the pages, even if the
+/// status is unchanged.
 const NEWS_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Sends sync requests forever. Fails only if the server's identity file cannot be written.

@@ -147,8 +147,8 @@ async fn serve(settings: &Settings) -> Result<ExitReason> {
         systemd::notify(&[NotifyState::Stopping]);
         program.stop_listeners.cancel();
         program.listeners.close();
-        // Syncing continues meanwhile, because responses wait for it. The timeout is needed because streams
-        // never end by themselves.
+        // Syncing continues during the drain, because a proxied call responds only once its change has
+        // reached the replica. The timeout is needed because streams never end by themselves.
         let _ = timeout(DRAIN, program.listeners.wait()).await;
     };
     let end = tokio::select! {

@@ -267,7 +267,8 @@ async fn wait_for_route(shared: &OfficeHandle, wanted: impl Fn(Route) -> bool) -
     found.unwrap_or(Route::Wait)
 }
 
-/// Returns true if the route keeps calls from the cluster for more than a brief wait.
+/// Returns true if calls cannot go to the cluster on this route, because the server is offline or fenced. A
+/// brief wait during reconnection does not count.
 const fn is_disconnected(route: Route) -> bool {
     !matches!(route, Route::Cluster | Route::Wait)
 }

@@ -490,7 +490,7 @@ impl Node {
         stats: &Arc<ListenerMetrics>,
     ) {
         let limits = ListenerLimits {
-            // Each member needs two: its old connection may still be closing when the new one arrives.
+            // Each member needs two connection slots, because its old connection may still be closing.
             connections_max: 64,
             handshakes_max: 16,
             handshake_timeout: self.settings.peers.handshake_timeout,

@@ -288,8 +288,8 @@ fn commands() -> impl Iterator<Item = Rule> {
                 Rule { kinds: KindSet::named(row.callers), class: Some(row.class), ..rule(method, &[]) };
             let known = rules.entry(method).or_insert(of_row);
             known.personal = PERSONAL_COMMANDS.contains(method);
-            // A method may send several commands. It is admitted if any of them completes work, and the
-            // leader checks the actual command.
+            // A method may send several commands. If any of them completes work in progress, the whole method
+            // counts as a completion here, and the leader checks the class of the actual command.
             if row.class == Class::Completion {
                 known.class = Some(Class::Completion);
             }

@@ -1,10 +1,11 @@
 //! The layer for calls that an office server proxies to the cluster (ADR 0021). It runs before the middleware
 //! of the client listener.
 //!
-//! With the pass of the server in charge, a call counts as a call of the web server `web/office.<code>`. The
-//! office uses the same principal offline, so request ids match in both modes. Only the office's own people
-//! and devices may work this way. Calls that an office server makes in its own name (uploading files and
-//! security events) remain calls of `office/<code>`, and are also allowed for an admitted server.
+//! A call that carries the pass (credential) of the office's current server counts as a call of the web
+//! server `web/office.<code>`. The office uses the same principal offline, so request ids match in both
+//! modes. Only the office's own people and devices may work this way. Calls that an office server makes in
+//! its own name (uploading files and security events) remain calls of `office/<code>`. These are also allowed
+//! for a decommissioned server that was admitted to sync once more.
 
 use super::{MiddlewareState, bounded::Bounded};
 use crate::{
@@ -55,7 +56,8 @@ tokio::task_local! {
     static PASSED: ProxiedCall;
 }
 
-/// Records that the current call's response depends on the commit at `index`. Does nothing unless an office
+/// Records that the current call's response depends on the commit at `index`. The office server gets the
+/// index in a response header, and waits until its replica has that commit. Does nothing unless an office
 /// server proxied the call.
 pub fn depends_on(index: u64) {
     let _not_passed = PASSED.try_with(|proxied| proxied.applied.set(proxied.applied.get().max(index)));

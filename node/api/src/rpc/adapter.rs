@@ -56,7 +56,8 @@ impl Call {
                 tracing::error!(method, "a handler returned personal data without an audit record");
                 Failure::Internal { detail: "the read was not audited".into() }
             }
-            // The case may exist in the cluster, whether a query or the case entity reported it as unknown.
+            // An office server's replica holds only its own open cases, so a case that is unknown here may
+            // still exist in the cluster.
             Err(failure) if self.in_office && failure.reason() == "CASE_UNKNOWN" => case_not_in_replica(),
             Err(failure) => failure,
         };

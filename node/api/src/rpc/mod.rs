@@ -44,7 +44,7 @@ pub struct Routes {
 }
 
 impl Routes {
-    /// Requests larger than `request_bytes_max` are refused.
+    /// Creates an empty set of routes, whose handlers refuse requests larger than `request_bytes_max` bytes.
     pub fn new(backend: Arc<Backend>, request_bytes_max: usize) -> Self {
         let adapter = Adapter { request_bytes_max, in_office: backend.platform.office().is_some() };
         Self { backend, adapter, endpoints: Endpoints::new() }

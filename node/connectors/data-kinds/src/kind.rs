@@ -16,7 +16,7 @@ pub struct MessageInfo {
     /// The SMEV message id, which is the same for every attempt.
     pub id: String,
     pub now: jiff::Timestamp,
-    /// It is a test message.
+    /// True if the message is marked as a SMEV test message.
     pub test: bool,
 }
 
@@ -86,7 +86,7 @@ impl Kind {
         self.declared.connector.serves
     }
 
-    /// Made-up fields that the module gives for a trial.
+    /// Returns the module's fictional request fields for this kind, which `module try` uses.
     pub fn sample(&self) -> serde_json::Value {
         serde_json::to_value(&self.declared.connector.sample).unwrap_or_default()
     }
@@ -139,7 +139,7 @@ impl Kind {
         self.answer_node(tree::parse(xml).map_err(Error::Unreadable)?.root_element())
     }
 
-    /// [`Self::answer`] for an element within an envelope.
+    /// Parses an answer like [`Self::answer`], from an element of an already parsed envelope.
     pub fn answer_node(&self, node: roxmltree::Node<'_, '_>) -> Result<Answer, Error> {
         Ok(self.parse_with(self.template(&self.declared.connector.answer, "answer")?, node)?.answer)
     }
@@ -149,7 +149,7 @@ impl Kind {
         self.read_node(tree::parse(xml).map_err(Error::Unreadable)?.root_element())
     }
 
-    /// [`Self::read`] for an element within an envelope.
+    /// Parses an inbound request like [`Self::read`], from an element of an already parsed envelope.
     pub fn read_node(&self, node: roxmltree::Node<'_, '_>) -> Result<Incoming, Error> {
         self.parse_with(self.template(&self.declared.connector.read, "read")?, node)
     }

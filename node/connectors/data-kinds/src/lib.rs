@@ -109,7 +109,7 @@ impl Kinds {
         self.kinds.values()
     }
 
-    /// The kind that serves requests with this root element.
+    /// Returns the kind that serves inbound requests with this namespace and root element, if any.
     pub fn incoming(&self, namespace: &str, root: &str) -> Option<&Kind> {
         self.iter()
             .find(|kind| kind.serves().is_some() && kind.namespace() == namespace && kind.root() == root)

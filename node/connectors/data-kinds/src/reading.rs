@@ -85,7 +85,7 @@ impl AnswerBuilder {
         Ok(())
     }
 
-    /// A row without a value is left out.
+    /// Appends a labelled row to the answer's last section, unless its value is empty.
     fn row(&mut self, label: &Value, value: &Value) -> CallResult {
         let section =
             self.answer.sections.last_mut().ok_or_else(|| failure("row() стоит раньше section()"))?;

@@ -226,7 +226,7 @@ fn file_name(namespace: &str, part: &str) -> String {
 /// The result of installing schemas.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Installed {
-    /// Namespaces, each with the number of files that it takes.
+    /// The installed namespaces, each with its number of schema files.
     pub installed: Vec<(String, usize)>,
     /// Namespaces that could not be installed, each with the reason.
     pub missing: Vec<(String, String)>,

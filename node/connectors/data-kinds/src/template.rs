@@ -163,7 +163,7 @@ fn digits(text: &str) -> String {
     text.chars().filter(char::is_ascii_digit).collect()
 }
 
-/// Eleven digits as `000-000-000 00`.
+/// Formats a СНИЛС as `000-000-000 00`. Fails unless it has eleven digits.
 fn snils(text: &str) -> Result<String, minijinja::Error> {
     match digits(text) {
         all if all.len() == 11 => Ok(format!("{}-{}-{} {}", &all[..3], &all[3..6], &all[6..9], &all[9..])),

@@ -95,7 +95,8 @@ impl Element {
 }
 
 impl Object for Element {
-    /// A missing path yields an empty string, because most parts of an answer are optional.
+    /// Returns the text at the path `key`. A missing path yields an empty string, because most parts of an
+    /// answer are optional.
     fn get_value(self: &Arc<Self>, key: &Value) -> Option<Value> {
         Some(Value::from(self.text_at(key.as_str()?).unwrap_or_default()))
     }

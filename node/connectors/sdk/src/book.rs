@@ -23,7 +23,7 @@ pub struct Job<J> {
     pub token: String,
     /// True once an acknowledgement of the delivery has been sent.
     pub heard: bool,
-    /// Reports of progress so far.
+    /// The number of progress reports queued for this delivery so far.
     pub reports: u32,
     pub task: J,
 }
@@ -60,7 +60,7 @@ pub struct Book<J> {
 pub enum Taken<J> {
     /// Start a job, first stopping the one in `stop`, which runs under an older token.
     Begin { stop: Option<J> },
-    /// It is worked on already, under the same token.
+    /// A job is already processing the message under the same token, so no new one is started.
     Known,
     /// No worker is free, because more messages arrived than credit was given for.
     NoRoom,
@@ -71,7 +71,7 @@ impl<J> Book<J> {
         Self { workers, jobs: BTreeMap::new(), unsaid: VecDeque::new(), under_way: None }
     }
 
-    /// Workers that have nothing to do.
+    /// Returns the number of idle workers.
     pub fn free(&self) -> usize {
         self.workers.saturating_sub(self.jobs.len())
     }
@@ -100,8 +100,8 @@ impl<J> Book<J> {
         !self.unsaid.is_empty()
     }
 
-    /// Returns the number of messages requested by unsent or unconfirmed verdicts. Their workers are already
-    /// reserved.
+    /// Returns the number of new messages that unsent or unconfirmed verdicts request from the node. A free
+    /// worker is already reserved for each.
     pub fn asked_for(&self) -> usize {
         let in_flight = self.under_way.as_ref().map_or(0, |(request, _)| request.take_messages);
         let waiting = self.unsaid.iter().filter(|pending| pending.requests_next()).count();

@@ -83,7 +83,8 @@ async fn run_batches(client: Client, channel: String, mut waiting: mpsc::Receive
                 {
                     match result.reason.as_str() {
                         "" => drop(one.1.send(Ok(result))),
-                        // The first of a call always has room, so this ends.
+                        // The note did not fit in the commit, so resend it. A call's first note always fits,
+                        // so resending cannot go on forever.
                         "CALL_FULL" if place > 0 => next.push_front(one),
                         _ => drop(one.1.send(Err(Unnoted(result.reason)))),
                     }

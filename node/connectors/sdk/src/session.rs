@@ -1,4 +1,5 @@
-//! One stream of a connector: messages come as credit allows, handlers run, verdicts are gathered and sent.
+//! Serves one stream between a connector and a node. The node sends as many messages as the connector has
+//! granted credit for. The connector runs a handler for each, and sends the verdicts in batches.
 
 use crate::{
     book::{Book, Taken},
@@ -66,7 +67,8 @@ pub(crate) async fn serve<H: Handler>(runner: &mut Runner<H>) -> Ended {
         channel: runner.setup.channel.clone(),
         instance: runner.setup.instance.clone(),
         software: runner.setup.software.clone(),
-        // A longer list is left out: deliveries that are not held come back when their lease runs out.
+        // Omit the list of held deliveries if it is too long. The node then redelivers lost ones only when
+        // their leases expire.
         holds: (held.len() <= NAMED_MAX).then_some(v1::DeliveriesHeld { deliveries: held }),
     };
     let broken = |served: bool, reason: &str| Ended::Broken { served, reason: reason.to_owned() };
@@ -218,8 +220,8 @@ impl Session {
                 }
                 let asked_for = runner.book.asked_for();
                 let stopped = runner.book.lost(&end.message_id, &end.token).inspect(Job::stop);
-                // The worker is free, but no verdict will request the next message, because it was never made
-                // or was dropped.
+                // A final verdict normally requests the next message. This delivery ended without one, so
+                // grant credit for its worker explicitly.
                 let freed = stopped.is_some() || runner.book.asked_for() < asked_for;
                 if freed && self.leaving.is_none() { self.give_credit(1) } else { Ok(()) }
             }
@@ -253,7 +255,7 @@ impl Session {
         let name = v1::DeliveryName { message_id: id.clone(), token: token.clone() };
         match runner.book.take(&id, &token) {
             Taken::NoRoom => {
-                // Without an acknowledgement, it is redelivered to another process.
+                // Leave the delivery unacknowledged, so that the channel dispatches it to another process.
                 tracing::warn!(message = id, "more messages came than there are workers");
                 return Ok(());
             }
@@ -289,7 +291,7 @@ impl Session {
             ..Default::default()
         };
         if let Some(settle) = runner.book.settle(frame, self.leaving.is_none()) {
-            // What is settled need not be acknowledged.
+            // A delivery whose verdict is in this call needs no separate acknowledgement.
             self.acknowledged.retain(|name| !settle.verdicts.iter().any(|v| v.message_id == name.message_id));
             self.send(Up::Settle(settle))?;
         }
@@ -369,7 +371,8 @@ impl Session {
         true
     }
 
-    /// The node has ended the stream after our goodbye.
+    /// Returns the outcome of a stream that the node closed after the connector's goodbye: drained if no work
+    /// remains, and broken otherwise.
     fn left<H>(&self, runner: &Runner<H>) -> Ended {
         if runner.book.is_idle() {
             return Ended::Drained;

@@ -9,7 +9,7 @@ use okno_connectors::message::BODY_BYTES_MAX;
 /// Bytes retained of an envelope that the cluster refuses as a file. JSON may need six bytes for each.
 const BEGINNING_MAX: usize = 4_000;
 
-/// A body, and the files that it names.
+/// A channel message body, with the ids of the uploaded files that it refers to.
 pub struct StoredBody {
     pub body: Bytes,
     pub files: Vec<String>,
@@ -26,7 +26,8 @@ fn as_text(bytes: &[u8]) -> Option<String> {
 impl Connector {
     /// Uploads bytes as a file and returns its id. The inner error is the reason code of a permanent refusal.
     pub(crate) async fn upload(&self, bytes: &[u8]) -> Result<Result<String, String>, Transient> {
-        // Give no name, because the cluster would check the content against it.
+        // Upload without a file name, because the cluster would check that the content's type matches the
+        // name.
         match self.client.upload_file("", "", bytes).await {
             Ok(file) => Ok(Ok(file.id)),
             Err(error) if matches!(error.reason(), "FILE_REFUSED" | "FILE_TOO_LARGE") => {

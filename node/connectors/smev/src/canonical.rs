@@ -21,12 +21,12 @@ pub fn transform(element: Node<'_, '_>) -> Result<String, Invalid> {
 
 struct Transform<'a> {
     out: String,
-    /// Namespaces in scope, with their numbers.
+    /// The namespaces in scope, each with the number in its generated prefix.
     scope: Vec<(&'a str, u32)>,
     last: u32,
 }
 
-// A string takes whatever is written to it, so results of `write!` are dropped throughout.
+// Writing to a `String` cannot fail, so the results of `write!` are ignored.
 impl<'a> Transform<'a> {
     fn number(&mut self, namespace: &'a str) -> u32 {
         if let Some((_, number)) = self.scope.iter().find(|(known, _)| *known == namespace) {

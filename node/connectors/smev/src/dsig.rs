@@ -13,7 +13,8 @@ use streebog::Digest as _;
 const DSIG: &str = "http://www.w3.org/2000/09/xmldsig#";
 const EXCLUSIVE: &str = "http://www.w3.org/2001/10/xml-exc-c14n#";
 const TRANSFORM: &str = "urn://smev-gov-ru/xmldsig/transform";
-/// Both are followed by `256` or `512`.
+/// The prefixes of the GOST signature and digest algorithm URIs. A full URI ends in the size in bits, `256`
+/// or `512`.
 const SIGNATURE_METHOD: &str = "urn:ietf:params:xml:ns:cpxmlsec:algorithms:gostr34102012-gostr34112012-";
 const DIGEST_METHOD: &str = "urn:ietf:params:xml:ns:cpxmlsec:algorithms:gostr34112012-";
 /// Size limit of a `ds:Signature`; a real one has about 5,000 bytes.

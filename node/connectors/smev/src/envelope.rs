@@ -8,7 +8,7 @@ use base64::{Engine as _, prelude::BASE64_STANDARD};
 use jiff::Timestamp;
 
 pub const SOAP: &str = "http://schemas.xmlsoap.org/soap/envelope/";
-/// All of SMEV's own namespaces begin so.
+/// The common prefix of SMEV's own XML namespaces.
 pub const TYPES: &str = "urn://x-artefacts-smev-gov-ru/services/message-exchange/types/";
 
 /// Builds operations, using the settings common to all of a connector's envelopes.
@@ -32,13 +32,13 @@ pub struct Unsigned {
     contents: String,
 }
 
-/// A request of ours.
+/// An outbound request to an authority.
 #[derive(Debug, Clone, Default)]
 pub struct Request<'a> {
     pub id: &'a str,
     /// The primary content: the XML of one element.
     pub content: &'a str,
-    /// XML of a `ds:Signature`; may be empty.
+    /// The XML of an officer's `ds:Signature` over `content`, or empty if there is none.
     pub personal_signature: &'a str,
     pub attachments: &'a [Attached],
     pub end_of_life: Option<Timestamp>,
@@ -55,7 +55,7 @@ pub struct Attached {
     pub transport: Transport,
 }
 
-/// How a file travels.
+/// The method by which an attachment is sent: inside the message, or through FTP.
 #[derive(Debug, Clone)]
 pub enum Transport {
     Within(Vec<u8>),
@@ -71,7 +71,7 @@ pub enum Transport {
 pub enum Response {
     /// The primary content: the XML of one element.
     Content(String),
-    /// One of SMEV's four codes, and a description.
+    /// A rejection, with one of SMEV's four reason codes (such as `NO_DATA`) and a description.
     Rejected(&'static str, String),
 }
 
@@ -127,7 +127,7 @@ impl Writer<'_> {
                     contents += &wrap("b:AttachmentContent", &content);
                 }
                 Transport::Ftp { uuid, digest } => {
-                    // Only from 1.3 on a header has a name.
+                    // An attachment header has a `FileName` element only from SMEV version 1.3 on.
                     let name = if self.version < "1.3" { "" } else { &file.name };
                     let hash = element("b:Hash", &BASE64_STANDARD.encode(digest));
                     let inner =
@@ -167,7 +167,7 @@ impl Writer<'_> {
         self.unsigned("SendResponse", ("t:SenderProvidedResponseData", r#"Id="SIGNED_BY_PROVIDER""#), &inner)
     }
 
-    /// Asks for the next message of a queue, of whatever kind.
+    /// Builds the operation that fetches the next message from `queue`, whatever its data kind.
     pub fn get(&self, queue: Queue, now: Timestamp) -> Unsigned {
         let (now, id) = (format!("{now:.3}"), r#"Id="SIGNED_BY_CALLER""#);
         if queue == Queue::Statuses {
@@ -199,7 +199,7 @@ fn content_id(place: u32, name: &str) -> String {
 }
 
 impl Unsigned {
-    /// Bytes of the element that is signed.
+    /// Returns the size of the element to sign, in bytes.
     pub fn size(&self) -> usize {
         self.element.len()
     }
@@ -209,7 +209,7 @@ impl Unsigned {
         dsig::signed_info(xml::parse(self.element.as_bytes())?.root_element())
     }
 
-    /// The whole envelope, with a `ds:Signature`.
+    /// Returns the complete SOAP envelope. `signature` is the XML of the system's `ds:Signature`.
     pub fn sealed(&self, signature: &str) -> String {
         let Self { operation, version, element, contents } = self;
         format!(

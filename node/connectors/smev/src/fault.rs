@@ -7,7 +7,7 @@ const XSI: &str = "http://www.w3.org/2001/XMLSchema-instance";
 /// Maximum characters of SMEV's fault text that are passed on.
 const TEXT_MAX: usize = 1_000;
 
-/// What is done with a message that met a fault.
+/// The action to take for a message to which SMEV responded with a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reaction {
     /// Resend the same bytes with backoff, without a limit on attempts.
@@ -18,7 +18,7 @@ pub enum Reaction {
     Anew,
     /// Reject the request and notify the officer.
     Reject,
-    /// A dead letter, for the operator.
+    /// Make the message a dead letter, which waits for an operator.
     Operator,
     /// Ignore a failed acknowledgement; the message may be redelivered.
     Ignore,
@@ -44,7 +44,8 @@ const TABLE: &[(&str, Reaction, &str)] = &[
     ("RecipientIsNotFound", Reaction::Operator, "СМЭВ не нашёл получателя"),
     ("BusinessDataTypeIsNotSupported", Reaction::Operator, "Вид сведений не зарегистрирован в СМЭВ"),
     ("UnknownMessageType", Reaction::Operator, "Вид сведений не зарегистрирован в СМЭВ"),
-    // These three affect every message, and the messages go out by themselves once the certificate is fixed.
+    // These three certificate faults affect every message. Retrying means that the messages are sent
+    // automatically once the certificate is fixed.
     ("SenderIsNotRegistered", Reaction::Anew, "Наш сертификат не зарегистрирован в СМЭВ"),
     ("CertificateIsNotFound", Reaction::Anew, "СМЭВ не знает наш сертификат"),
     ("CertificateIsExpired", Reaction::Anew, "Срок действия нашего сертификата истёк"),

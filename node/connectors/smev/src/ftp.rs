@@ -63,7 +63,8 @@ impl Session {
     /// Puts a file into a new folder.
     pub async fn put(self, folder: String, name: String, bytes: Bytes) -> Result<(), Transient> {
         self.work(move |stream| {
-            // It may be there from an attempt before; if it is not, the next step fails.
+            // Ignore the error, because an earlier attempt may have created the folder. If it is really
+            // missing, `cwd` fails.
             drop(stream.mkdir(&folder));
             stream.cwd(&folder)?;
             stream.put_file(&name, &mut &bytes[..]).map(|_| ())

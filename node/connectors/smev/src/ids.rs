@@ -3,9 +3,10 @@
 use jiff::Timestamp;
 use uuid::Uuid;
 
-/// Ticks of 100 ns from 15 October 1582 to 1970.
+/// The time from the UUID epoch (15 October 1582) to the Unix epoch, in ticks of 100 ns.
 const EPOCH_TICKS: i128 = 0x01B2_1DD2_1381_4000;
-/// The age up to which a request's time serves for its response's id; SMEV takes ids for about two days.
+/// One day, in ticks of 100 ns. A response's id reuses the timestamp of its request's id only if that is more
+/// recent than this, because SMEV rejects ids older than about two days.
 const FRESH_TICKS: u64 = 24 * 3_600 * 10_000_000;
 
 fn ticks(at: Timestamp) -> u64 {

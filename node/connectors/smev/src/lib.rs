@@ -108,7 +108,7 @@ impl Connector {
         Ok(self.signer.verify_raw(&certificate, probe, &signature).await?.subject)
     }
 
-    /// Sends and polls until `stop`.
+    /// Sends the channel's messages to SMEV and polls SMEV's queues, until `stop` is cancelled.
     pub async fn run(self, setup: Setup, stop: CancellationToken) {
         if stop.run_until_cancelled(self.ready()).await.is_none() {
             return;

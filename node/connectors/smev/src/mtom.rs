@@ -30,7 +30,7 @@ impl Parts {
         };
         let delimiter = format!("\r\n--{boundary}").into_bytes();
         let broken = || Invalid("MTOM: сообщение оборвано или испорчено".into());
-        // The first delimiter needs no line before it.
+        // The first delimiter may start the body, so it needs no preceding CRLF.
         let first = &delimiter[2..];
         let mut at = find(body, first).ok_or_else(broken)? + first.len();
         let mut others = Vec::new();

@@ -18,7 +18,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-/// Number of concurrent polls of the low-traffic queues.
+/// The maximum number of concurrent polls of each low-traffic queue (inbound requests and statuses).
 const FEW: u64 = 4;
 /// The longest pause after polls that failed.
 const PAUSE_MAX: Duration = Duration::from_secs(15);
@@ -39,7 +39,7 @@ struct QueuePoller {
     failures: AtomicU32,
     /// A counter of polls that have not yet returned a readable message; each holds a clone.
     in_flight: Arc<()>,
-    /// When the next call may be made.
+    /// The earliest time of the next poll that the rate limit allows.
     paced: Mutex<Instant>,
     stop: CancellationToken,
 }

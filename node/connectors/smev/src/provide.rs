@@ -105,7 +105,7 @@ impl Connector {
             // A test message must change no case.
             (inbound.about, inbound.settled) = (String::new(), true);
         }
-        // A broadcast names nobody to answer.
+        // A broadcast request has no `ReplyTo`, so it gets no response.
         let envelope = match xml::text_of(incoming.signed.element, "ReplyTo").as_str() {
             "" => None,
             to => Some(
@@ -128,7 +128,8 @@ impl Connector {
             ..inbound
         };
         if self.submit(inbound.clone()).await? && envelope.is_some() {
-            // The response stored earlier may never have been sent, so store this one too, marked as settled.
+            // The request is a duplicate, and the response stored with its first copy may never have been
+            // sent. Store this response too, as a separate inbound message that needs no processing.
             let outside_id = format!("{}:{}", incoming.id, fingerprint(sent));
             let again = v1::LetterCame {
                 outside_id,

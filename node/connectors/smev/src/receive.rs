@@ -149,7 +149,8 @@ impl Connector {
         };
         // Never store it under the bare id that it claims, because the genuine message may still arrive.
         let known_as = if reason == TOO_LARGE && !id.is_empty() {
-            // Each delivery differs by its time, and one copy is enough.
+            // Omit the content hash from the key. Each redelivery has a new timestamp, and would otherwise
+            // store another oversized copy.
             format!("refused:{id}:{TOO_LARGE}")
         } else {
             format!("refused:{id}:{}", fingerprint(&reply.body))
@@ -216,7 +217,8 @@ impl Connector {
     }
 }
 
-/// Lets a kind read an element as it was signed: without comments, which anybody may add.
+/// Calls `read` on the element as it was signed. Comments are removed first, because the signature does not
+/// cover them and anyone could have added them.
 pub fn as_signed<T>(
     content: Node<'_, '_>,
     read: impl FnOnce(Node<'_, '_>) -> Result<T, okno_data_kinds::Error>,

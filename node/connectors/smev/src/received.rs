@@ -10,7 +10,8 @@ use crate::{
 };
 use roxmltree::{Document, Node};
 
-/// The answer to an operation, or its fault.
+/// Returns the response element for `operation` from a SOAP envelope. The inner error is a fault that SMEV
+/// reported, and the outer one means that the envelope is malformed.
 pub fn body<'a, 'i>(
     document: &'a Document<'i>,
     operation: &str,
@@ -45,7 +46,7 @@ pub struct Signed<'a, 'i> {
 }
 
 impl<'a, 'i> Signed<'a, 'i> {
-    /// The message in the answer to a poll; `None`: the queue is empty.
+    /// Locates the signed message in the response to a poll of `queue`. Returns `None` if the queue is empty.
     pub fn of_queue(answer: Node<'a, 'i>, queue: Queue) -> Result<Option<Self>, Invalid> {
         if answer.first_element_child().is_none() {
             return Ok(None);
@@ -59,7 +60,7 @@ impl<'a, 'i> Signed<'a, 'i> {
         Ok(Some(Self { holder, element: only(holder, element)? }))
     }
 
-    /// The receipt for something that we sent.
+    /// Locates the signed `MessageMetadata` with which SMEV confirms that it received an outbound message.
     pub fn of_receipt(answer: Node<'a, 'i>) -> Result<Self, Invalid> {
         Ok(Self { holder: answer, element: only(answer, "MessageMetadata")? })
     }

@@ -67,11 +67,12 @@ pub struct Smev {
     pub pinned: Vec<Vec<u8>>,
     pub version: String,
     pub node_id: String,
-    /// Every request is a test message.
+    /// If true, every outbound request is marked as a test message.
     pub test: bool,
-    /// Requests to us are fetched and answered.
+    /// If true, the connector also fetches and answers requests from other systems.
     pub provider: bool,
-    /// The queue of statuses is polled; `None`: from version 1.2 on.
+    /// If true, the connector polls SMEV's queue of message statuses. If unset, it does so when `version` is
+    /// 1.2 or later.
     pub statuses: Option<bool>,
     /// Number of concurrent polls of the answer queue.
     pub pollers: u64,
@@ -129,7 +130,9 @@ impl Smev {
     }
 }
 
-/// `[[smev.status]]`: codes of a provider's `RequestStatus` after which no answer comes. Every other code is progress.
+/// A `[[smev.status]]` entry, which lists the codes of a provider's `RequestStatus` after which no answer
+/// comes. The request is then resent (`again`), rejected (`rejected`) or made a dead letter (`operator`). Any
+/// other code counts as a progress report.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct StatusCodes {
@@ -154,7 +157,7 @@ pub struct Ftp {
 
 impl Default for Ftp {
     fn default() -> Self {
-        // The login is the same for all who upload, and published.
+        // These credentials are not secret: SMEV publishes one login for all uploaders.
         Self {
             address: String::new(),
             user: "anonymous".into(),

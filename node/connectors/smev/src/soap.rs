@@ -105,7 +105,7 @@ impl Connector {
     }
 }
 
-/// The envelope and files of a reply that is not too large to be read.
+/// Splits a reply into its envelope and attachments. Fails if the reply exceeds the size limit for parsing.
 pub fn parts(reply: &Reply) -> Result<Parts, Invalid> {
     if reply.oversized.is_some() {
         return Err(Invalid(format!("в нём {} байт, это больше допустимого", reply.size)));

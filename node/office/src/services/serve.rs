@@ -248,7 +248,8 @@ impl Service<Request<Body>> for Services {
             let failed = response.headers().contains_key("grpc-status");
             let Some(rule) = rule else { return Ok(response) };
             if local_read {
-                // Defer to the cluster: the file may have just been uploaded, or the replica may lag.
+                // If a local read fails while online, decline it so that the cluster answers. The file may
+                // have just been uploaded and deleted here, or the replica may lag.
                 let gone = failed && shared.route() == Route::Cluster;
                 return if gone { refused(declined()) } else { Ok(response) };
             }

@@ -63,8 +63,8 @@ fn channel_samples(head: &ChannelHead, now_ms: i64) -> Vec<Sample> {
     ] {
         samples.push(Sample::labelled(name, label.clone(), value));
     }
-    // Each reason points to a different cause: the connection to the connector, its work, or the connector
-    // itself.
+    // Count lost delivery leases by cause: never acknowledged (`unheard`), not settled in time (`overdue`),
+    // or the connector disconnected (`gone`).
     let lapses = root.account.lapses;
     for (reason, count) in [("unheard", lapses.unheard), ("overdue", lapses.overdue), ("gone", lapses.gone)] {
         let labels = format!("{label},reason=\"{reason}\"");

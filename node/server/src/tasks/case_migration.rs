@@ -88,7 +88,8 @@ pub async fn run(backend: Arc<NodeBackend>) {
 }
 
 async fn run_migration(backend: &NodeBackend, migration: &Migration) {
-    // The index of the `World` at which there was nothing to migrate.
+    // The index of the last `World` (catalogue and directory) that needed no migration. The check is skipped
+    // until it changes.
     let mut idle_at = None;
     // The completion command of the last scan, the time of the next scan, and the current backoff.
     let mut last: Option<(AnyCommand, Instant, Backoff)> = None;

@@ -27,8 +27,8 @@ const PAGE: usize = 1_024;
 /// The pause after a page, as a multiple of the time the read took. This limits reading to a quarter of one
 /// core.
 const PAUSE_FACTOR: u32 = 3;
-/// The number of irrelevant entries after which the cursor advances without any items. Advancing it writes a
-/// journal entry too.
+/// The number of journal entries with nothing for the feed after which an empty batch is sent to advance its
+/// cursor. It is large because each batch writes a journal entry itself.
 const IDLE_ENTRIES: u64 = 10_000;
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(5);
 /// The alarm is raised when an undelivered event is this old, or when a feed has been blocked for
@@ -38,7 +38,8 @@ const STUCK_FOR: Duration = Duration::from_secs(600);
 
 struct FeedReader {
     source: Source,
-    /// A cursor value, and the index up to which the journal after that cursor has nothing for the feed.
+    /// The feed's cursor at the last read, and the log index up to which that read found nothing for the
+    /// feed. While the cursor is unchanged, the next read resumes from that index.
     scanned: (u64, u64),
     stuck_since: Option<Instant>,
     /// The alarm text for this feed, if it is behind or blocked.

@@ -48,8 +48,8 @@ fn read_statuses(snapshot: &Snapshot) -> Result<Vec<OfficeStatus>, StorageError>
 
 /// Updates the office alarms until the node stops. They are raised only while this node is the leader.
 pub async fn run(backend: Arc<Backend>, cluster: Arc<ClusterHandle>, alarms: Arc<Alarms>) {
-    // Blocks of case numbers are refilled quickly, so an office is reported only if it is short in two
-    // consecutive checks.
+    // The offices that were low on reserved case numbers at the previous check. Reserves are refilled
+    // quickly, so the alarm requires two consecutive low checks.
     let mut short_before = BTreeSet::new();
     loop {
         tokio::select! {

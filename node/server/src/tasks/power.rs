@@ -78,8 +78,8 @@ pub struct Power {
     node: u64,
     rules: PowerSection,
     messages: mpsc::Receiver<PollResult>,
-    /// True once the node's data is open. The pollers then log in to `upsd`, so that the primary waits for
-    /// this node.
+    /// True once the node's data is open. The pollers then log in to `upsd` (the UPS daemon), so that the
+    /// host that controls the UPS waits for this node before it cuts the power.
     open: watch::Sender<bool>,
     watch: Arc<Mutex<PowerPolicy>>,
     began: Instant,

@@ -108,7 +108,8 @@ fn expect_length(path: &str, text: &str, range: std::ops::RangeInclusive<usize>)
     ))
 }
 
-/// An account with its credential record and that record's number.
+/// An account with its credential record (see [`credentials`]). `number` identifies the stored body that
+/// holds the record.
 struct Credentials {
     account: Account,
     number: u64,
@@ -394,8 +395,8 @@ async fn set_password(
     backend.read_barrier(&context, None).await?;
     let stored = auth.stored(&backend, holder, &id)?;
     auth.expect_unlocked(&backend, &context, stored.as_ref(), &target)?;
-    // If the new password is already in force, this is a retry after a lost response. A wrong guess made this
-    // way is counted below.
+    // If the new password is already in force, this is a retry after a lost response. Otherwise the old
+    // password is verified below, where a wrong one counts as a failed attempt.
     if let Some(stored) = stored.as_ref().filter(|stored| !stored.account.head().first) {
         let (record, new) = (stored.record.clone(), new.clone());
         if auth.work(&permit, move || credentials::open(&record, &new)).await?.is_some() {

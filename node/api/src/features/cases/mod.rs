@@ -377,8 +377,9 @@ fn journal_events(entry: &HistoryEntry, language: Language) -> impl Iterator<Ite
 }
 
 impl Backend {
-    /// Resolves a filter by applicant number. The typed text may have several forms, and the first one that
-    /// has cases is used. If none has, or for another kind of filter, `filter` is returned unchanged.
+    /// Resolves a filter by an applicant's identifying number. The typed text may be read as several
+    /// different numbers, and the first one that has cases is used. If none has, or for another kind of
+    /// filter, `filter` is returned unchanged.
     fn resolve_applicant_filter(
         &self,
         filter: CaseFilter,

@@ -127,7 +127,8 @@ impl Backend {
         }
     }
 
-    /// Checks a dry run against this node's catalogue, as of the read point. The leader checks a real installation.
+    /// Validates the module's processes (the outbound requests that it adds to services) against this node's
+    /// catalogue. This is for dry runs; the leader validates a real installation.
     fn expect_processes(&self, module: &files::Module) -> Result<(), Failure> {
         let current = self.query.world().catalogue.clone();
         let problems = check::processes(&module.processes, &current);
@@ -207,10 +208,11 @@ impl Backend {
         request: WriteRequest,
         module: files::Module,
     ) -> Result<v1::InstallModuleResponse, Failure> {
-        // One request makes three commits. Their request ids all derive from the caller's, so a retry repeats
-        // all three. The first commit claims the codes of the module's outbound requests, so the catalogue
-        // refuses either here, before anything has changed, or not at all, whatever changes in between. If
-        // the channel refuses its settings, the claim remains. It belongs to the module and is harmless.
+        // An installation makes three commits: claim the codes of the module's outbound requests in the
+        // catalogue, configure the channel, and load the requests. Their request ids derive from the
+        // caller's, so a retry repeats all three. The claim ensures that the catalogue refuses before
+        // anything has changed, or not at all. If the channel refuses its settings, the claim remains, which
+        // is harmless.
         let (claim, load) = (derived_request(&request, 2), derived_request(&request, 1));
         if !module.processes.is_empty() {
             let claimed = catalogue::Command::ClaimProcesses(module.processes.clone());
@@ -489,8 +491,8 @@ async fn get_channel_body(
     backend.read_barrier(&context, message.read.as_ref()).await?;
     backend.expect_message_access(&context, letters)?;
     backend.channel_head(channel)?.ok_or_else(|| unknown(channel))?;
-    // The read is recorded first, because the response reveals something about a person even if there is no
-    // body.
+    // Record the read before the lookup, because even a "not found" response reveals something about a
+    // person.
     backend.record_read(&context, &subject)?;
     let meta = backend.read_meta();
     let wanted = match message.whose {

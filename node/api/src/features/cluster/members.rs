@@ -81,7 +81,8 @@ pub async fn change(
     let by = Principal { kind: caller.kind.name().to_owned(), id: caller.id.to_string() };
     match backend.cluster.role().role {
         Role::Follower { leader: Some(leader) } => {
-            // Below that feature level, the leader's binary may not know this kind of change.
+            // Below the feature level that introduced address moves, the leader's binary may be unable to
+            // decode one, so refuse it here.
             let (level, needs) = (backend.cluster.status().level, change.level());
             if matches!(change, MemberChange::Move { .. }) && level < needs {
                 return Err(failure(ChangeError::LevelLow { level, needs }));

@@ -291,7 +291,8 @@ async fn raise_level(
     message: v1::RaiseLevelRequest,
 ) -> Result<v1::RaiseLevelResponse, Failure> {
     check_request_id(request.request_id).map_err(Failure::Refused)?;
-    // Only the leader is sure to hear from every member, and only it would write in the new format.
+    // Only the leader may raise the level, because only it is sure to know which level every member supports,
+    // and only it would write in the new format.
     if !matches!(backend.cluster.role().role, Role::Leader { .. }) {
         let pause = Duration::from_millis(200);
         return Err(Failure::not_applied("NOT_LEADER", pause, "only the leader raises the level"));

@@ -66,8 +66,9 @@ impl NodeBackend {
         }
     }
 
-    /// Refuses if another channel holds the polling lease for `queue`. A channel knows only its own poller,
-    /// so two leases can be granted at the same moment. The first one to be renewed is then refused.
+    /// Refuses if a channel other than `own` holds the lease to poll the outside system's `queue`. Each
+    /// channel grants this lease independently, so two may grant it at the same moment. This check then
+    /// refuses the first renewal.
     fn expect_sole_poller(&self, own: &str, queue: &str) -> Result<(), Failure> {
         let find_other = || {
             let view = self.query.snapshot()?;

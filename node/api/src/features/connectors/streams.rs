@@ -173,8 +173,8 @@ struct Session {
     down: mpsc::Sender<Result<v1::AttachConnectorResponse, Status>>,
     /// The maximum time that the client may be silent, or may leave a response unread.
     idle_timeout: Duration,
-    /// The number of messages that the client has room for. It and `credit_bytes`, the size limit of one
-    /// dispatch, are read when this stream's turn comes.
+    /// The number of further messages that the client has room for. `credit_bytes` limits the total body size
+    /// of one dispatch. The dispatcher reads both when it serves this stream.
     credit: Arc<AtomicU32>,
     credit_bytes: Arc<AtomicU32>,
     /// The open deliveries, by message id.
@@ -434,7 +434,8 @@ impl Session {
                 }
                 Ok(())
             }
-            // No leader is tracking leases at the moment. The next leader grants a full lease.
+            // The acknowledgement failed because no leader is tracking delivery leases. This is harmless,
+            // because the next leader restarts every lease.
             ActionResult::Acknowledged(_, Err(_)) => Ok(()),
             ActionResult::Settled(Settling { ending, wanted, .. }, Ok((dispatched, meta))) => {
                 let results = dispatched.exchanged.results.clone();

@@ -37,8 +37,9 @@ impl Backend {
         if directory.office(office).is_some() { Ok(()) } else { Err(office_unknown(&directory, office)) }
     }
 
-    /// Reads the part `share` of an office's queue. Returns `None` if the office has no queue yet. Refuses if
-    /// the office is unknown or is not in this office server's replica.
+    /// Reads the subset of an office's queue that `share` selects, such as its windows or bookings. Returns
+    /// `None` if the office has no queue yet. Refuses if the office is unknown or is not in this office
+    /// server's replica.
     pub async fn queue_of(
         &self,
         context: &CallContext,

@@ -63,8 +63,8 @@ impl Backend {
         }
     }
 
-    /// Makes a change conditional: it takes effect only if its entry is unchanged since the directory
-    /// `version` that the caller read.
+    /// Returns `change` as a command that takes effect only if its directory entry (`parts`) is unchanged
+    /// since the directory `version` that the caller read.
     async fn conditional(
         &self,
         context: &CallContext,

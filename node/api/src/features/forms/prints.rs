@@ -41,7 +41,8 @@ use std::{
 /// After that, the receipt is returned without being stored.
 const STORE_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Returns the event that `form` confirms, if any.
+/// Returns the case event that `form` certifies, and that must have happened before it is printed. `note` is
+/// the clerk's reason for a refusal. Other forms return `None`.
 const fn confirmed_by(form: Form, note: &str) -> Option<Confirms<'_>> {
     match form {
         Form::Receipt | Form::PaperCopy => Some(Confirms::Acceptance),
@@ -271,7 +272,8 @@ pub(crate) async fn print(
     let sheet = match print.sheet.file.id {
         recorded if recorded == id => rendered.html,
         recorded => match backend.sheet(&context, recorded).await {
-            // The recorded sheet is on the other side of the office's link.
+            // The recorded sheet is stored at the other end of the office's link and cannot be read now.
+            // Return the one just rendered, because a visitor is waiting.
             Err(failure) if awaited && [LINE_NEEDED.code, IN_TRANSIT].contains(&failure.reason()) => {
                 let not_kept = failure.reason().to_owned();
                 return Ok(v1::PrintCaseFormResponse { meta, sheet: rendered.html, not_kept, print: None });

@@ -87,8 +87,9 @@ pub fn transfer(transfer: &Transfer) -> v1::Transfer {
     }
 }
 
-/// Returns the reason why a line's case was sent with an incomplete set. While the case is on this register,
-/// the case decides whether a reason was needed.
+/// Returns why a case was put on the transfer register with an incomplete document set, or an empty string.
+/// While the case is on this register, the reason comes from the case, because its set may have been
+/// completed since.
 pub fn incomplete_reason<'a>(
     transfer: &Transfer,
     line: &'a Line,

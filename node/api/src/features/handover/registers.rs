@@ -50,7 +50,7 @@ fn id_from(backend: &Backend, text: &str) -> ApiResult<String> {
 
 impl Backend {
     /// Resolves an office code, and checks that the caller may read the office's cases. Call it after the
-    /// read point.
+    /// read barrier.
     pub(crate) async fn readable_office(&self, context: &CallContext, typed: &str) -> ApiResult<String> {
         let office = self.resolve_office(&typed::code(required("office", typed)?));
         self.expect_office(context, &office).await?;
@@ -67,7 +67,7 @@ impl Backend {
         Ok(read.map_err(|error| self.storage_failure(error))?.ok_or_else(unknown)?.value)
     }
 
-    /// Returns a register if the caller may read it. Call it after the read point.
+    /// Returns a register if the caller may read it. Call it after the read barrier.
     fn readable_transfer(&self, context: &CallContext, id: &str) -> ApiResult<Transfer> {
         self.covers(context, parse_id(id).ok_or_else(unknown)?.0)?;
         self.transfer(id)

@@ -171,7 +171,8 @@ pub async fn send(
     let world = backend.query.world();
     let service = service_of(&world.catalogue, &case)?;
     let (code, reason) = (typed::code(&message.ask), typed::line(&message.reason));
-    // If no outbound request matches, the case refuses and lists the available ones.
+    // If the service has no outbound request with this code, the command is sent anyway. The case then
+    // refuses it and lists the valid codes.
     let ask = set_groups(&world.catalogue, &service.code).find(|ask| code.is_empty() || ask.code == code);
     let set = case.set(service, Medium::Channel);
     let number = case.head().public_number().map(|number| number.to_string()).unwrap_or_default();

@@ -37,8 +37,8 @@ const POLL_PAUSE: Duration = Duration::from_millis(10);
 /// The pause before responding to a refused command, because the office server retries immediately.
 const REFUSED_PAUSE: Duration = Duration::from_millis(100);
 const EVENTS_MAX: usize = 256;
-/// The pause per uploaded security event. It ensures that the events of ten days offline leave room in the
-/// node's log for the node's own.
+/// The pause per uploaded security event. It slows the backlog of ten days offline, so that the node's log
+/// still has capacity for the node's own events.
 const EVENT_PAUSE: Duration = Duration::from_micros(200);
 /// The maximum number of characters in each field of an office's security event.
 const TEXT_MAX: usize = 256;
@@ -105,7 +105,8 @@ impl Exchange<'_> {
                 self.backend.record_denial(self.context, &refusal.reason);
                 Err(Failure::Refused(refusal))
             }
-            // The status in the response gives the office server all it needs, so this is not an error.
+            // Do not fail the call: the sync status in the response already tells the office server how to
+            // continue.
             Err(Failure::Refused(refusal)) => {
                 let (office, reason) = (self.office, refusal.reason.as_str());
                 if [OFFICE_TELLING_WAITS.code, OFFICE_MACHINE_FENCED.code].contains(&reason) {
@@ -120,8 +121,8 @@ impl Exchange<'_> {
         }
     }
 
-    /// Builds the response from the current state. If the server is not in charge, reads again after a
-    /// ReadIndex before rejecting it.
+    /// Builds the response from the current state. If the caller does not appear to be the office's current
+    /// server, reads again after a ReadIndex before rejecting it.
     async fn read(&self, request: &SyncRequest) -> Result<SyncResponse, Failure> {
         let read = || {
             self.backend.blocking_read(|| {
@@ -169,8 +170,8 @@ impl Exchange<'_> {
                 () = tokio::time::sleep_until(until) => true,
                 () = self.backend.stop.cancelled() => true,
             };
-            // There are no changes before that position. Read once more at the end too, because the replica's
-            // index advances even without changes.
+            // Continue from `place`, up to which nothing has changed. Read even when the wait is over, so
+            // that the response advances the replica's index.
             response = self
                 .read(&SyncRequest::Pull { pass: request.pass().clone(), place: Some(place), wait: true })
                 .await?;

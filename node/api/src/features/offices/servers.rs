@@ -1,9 +1,10 @@
-//! A node's in-memory state about office servers (ADR 0021): which passes are valid, which servers it has
-//! heard from, and how many exchanges each has in progress.
+//! A node's in-memory state about office servers (ADR 0021): which passes (their credentials) are valid,
+//! which servers it has heard from, and how many sync requests each has in progress. A server is "in charge"
+//! if it is its office's current one.
 //!
 //! Invariants:
 //!
-//! - A node serves no office server unless the leader has confirmed it within [`CONFIRMED_FOR`]. A
+//! - A node serves no office server unless it has completed a ReadIndex within [`CONFIRMED_FOR`]. A
 //!   partitioned node therefore cannot keep an office's lease alive.
 //! - An office server is rejected only after a ReadIndex, so a rejection is never based on stale state.
 
@@ -42,8 +43,8 @@ pub struct OfficeServers {
     cluster: Arc<ClusterHandle>,
     query: Query,
     pub owners: Owners,
-    /// The lease ledger, which is used while this node is the leader. Its times are milliseconds since
-    /// `began`.
+    /// Tracks when each office server was last heard from, so that this node can expire leases while it is
+    /// the leader. Its times are milliseconds since `began`.
     pub ledger: Mutex<Ledger>,
     began: Instant,
     confirmed: Mutex<Option<Instant>>,

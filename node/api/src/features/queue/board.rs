@@ -62,8 +62,8 @@ const FRAME_GAP: Duration = Duration::from_millis(2);
 const BURST_FRAMES: u32 = 20;
 /// Delayed frames are sent at multiples of this interval, so that one thread wake-up serves several.
 const GRID: Duration = Duration::from_millis(10);
-/// The maximum delay of a frame, even if disconnected boards had reserved slots. It is well below
-/// [`PROGRESS_EVERY`].
+/// The maximum time that the [`Pacer`] delays a frame, even if boards reserved send times and then
+/// disconnected. It is well below [`PROGRESS_EVERY`].
 const DELAY_MAX: Duration = Duration::from_secs(5);
 /// Pause before the journal is read, so that one read covers several commits.
 const BATCH_DELAY: Duration = Duration::from_millis(50);
@@ -94,8 +94,8 @@ struct HallState {
 #[derive(Debug)]
 struct DisplayedTicket {
     entry: Arc<BoardEntry>,
-    /// The entry to display once the original has left the tail. A hall that starts later cannot know the
-    /// original.
+    /// A substitute for `entry`, derived from the ticket alone. It is displayed once `entry` is no longer
+    /// among the latest entries (`tail`), so that all nodes show the same, even one that never saw `entry`.
     beyond_tail: Option<Arc<BoardEntry>>,
 }
 

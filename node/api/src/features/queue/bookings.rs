@@ -64,8 +64,8 @@ impl Backend {
         self.with_queue_context(queue.office(), &directory, |context| queue.free_slots(service, day, context))
     }
 
-    /// Returns the number of hindered bookings after a change. Returns `None` if they cannot be counted, for
-    /// example because this node has not applied the change in time. The change is committed regardless.
+    /// Returns the number of bookings in `scope` that cannot take place after the committed `change`. Returns
+    /// `None` if they cannot be counted, for example because this node has not applied the change in time.
     pub(crate) async fn hindered_after(
         &self,
         context: &CallContext,
@@ -177,8 +177,8 @@ pub(crate) fn may_see(context: &CallContext, booking: &Booking) -> bool {
     context.caller().kind != identity::Kind::Portal || is_own(context, booking)
 }
 
-/// Returns whether the caller made the booking. This matters because a booking's reference is its maker's
-/// free text.
+/// Returns whether the caller made the booking. A booking's reference is free text from its maker, and may
+/// contain personal data.
 pub(crate) fn is_own(context: &CallContext, booking: &Booking) -> bool {
     let caller = context.caller();
     booking.booked_by.kind == caller.kind.name() && booking.booked_by.id == caller.id.to_string()

@@ -87,7 +87,7 @@ impl Backend {
 
     /// Checks that an operator may read this office's queue: it must be one of their own, unless they are an
     /// administrator or auditor. The method's access rule has already checked other callers. Call it after
-    /// the read point, so that a recent assignment counts.
+    /// the read barrier, so that a recent assignment counts.
     pub(crate) fn check_office(&self, context: &CallContext, office: &str) -> Result<(), Failure> {
         if context.caller().kind != okno_infra::identity::Kind::Operator {
             context.audit.access_granted();

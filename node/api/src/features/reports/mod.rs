@@ -56,8 +56,8 @@ impl NodeBackend {
         Ok(Arc::new(read.map(|read| read.value).unwrap_or_default()))
     }
 
-    /// Waits for the read point, and returns the facts' visibility for the caller together with the report
-    /// settings.
+    /// Waits for the read barrier. Returns the offices and authorities whose facts the caller may see, and
+    /// the region's report settings.
     async fn report_visibility(
         &self,
         context: &CallContext,

@@ -16,8 +16,10 @@ use okno_proto::v1;
 use std::sync::Arc;
 
 impl Backend {
-    /// Reads an authority's answer. Returns `None` if the body is gone or is not a structured answer. If the
-    /// full answer is too large to read here, returns the abridged one from the body, with `whole` still set.
+    /// Reads an authority's answer. Returns `None` if the body is no longer stored or is not a structured
+    /// answer. The body of a large answer is abridged, and its `whole` field names a file with the full
+    /// answer. If that file is too large to read here, the abridged answer is returned with `whole` still
+    /// set.
     pub(crate) async fn read_answer(
         self: &Arc<Self>,
         context: &CallContext,
@@ -144,7 +146,8 @@ pub(crate) async fn get(
     if let Some(body) = body {
         match backend.read_answer(&context, body).await? {
             Some(answer) => {
-                // If the request was sent, the channel lists the sent message first.
+                // A message id shows that the request was sent. The first file is then the sent message, so
+                // label it as the request.
                 if let Some(left) = view.files.first_mut().filter(|_| !answer.message_id.is_empty()) {
                     (left.role, left.name) = ("sent".to_owned(), left.name.replace("message-1", "request"));
                 }

@@ -74,9 +74,9 @@ impl Backend {
         Ok(self.body_bytes(&exchange.body)?.and_then(|body| kinds::Request::of(&unsigned(&body)?)))
     }
 
-    /// Refuses a request while an equivalent one, signed or not, is unanswered. The case itself detects only
-    /// byte-identical requests. Those that match `bytes` are left to it, so that a retried call gets its
-    /// original reply.
+    /// Refuses a request if the case has an unanswered one of the same kind with equivalent fields, signed or
+    /// not. A request whose body equals `bytes` is skipped: the case entity detects that duplicate itself,
+    /// and gives a retried call its original reply.
     pub(crate) fn expect_not_open(
         &self,
         case: &Case,

@@ -99,7 +99,8 @@ impl Backend {
         let officer = certifies.then_some(request.principal.id.as_str());
         let against = Expected { content: SignedContent::File(signs), officer, at_ms: None };
         let check = match self.check_submitted(context, &signature, against).await {
-            // The case decides whether the file belongs to this document.
+            // If the signed file is unknown, skip the signature check. The case entity then decides whether
+            // that file belongs to this document.
             Err(failure) if failure.reason() == "FILE_UNKNOWN" => Check::Unchecked,
             other => other?,
         };
@@ -220,8 +221,8 @@ async fn compose_scan(
     let act = Action::Composed(backend.compose(&context, &scan, &office).await?);
     let seen = ScanTarget { case: target.case.clone(), revision: Some(scan.revision), ..target };
     let (revision, meta) = backend.change_scan(&context, request, seen, act).await?;
-    // Read the result back, because another caller's composition may have won, and the reply may be a cached
-    // one.
+    // Read the stored PDF back, because a concurrent call may have recorded its own first, or this call may
+    // be a retry that got a stored reply.
     let (scan, _) = backend.current_scan(&context, &target).await?;
     let whole = scan.whole().filter(|_| scan.revision == revision);
     let changed = || Failure::Refused(refuse(SCAN_CHANGED).with("revision", scan.revision.to_string()));

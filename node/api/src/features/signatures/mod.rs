@@ -353,14 +353,15 @@ async fn check(
     let mut answer = None;
     // Two officers may have submitted the same signature file, but it belongs to at most one of them.
     for (mut signing, stamp) in case.signatures().into_iter().filter(meant) {
-        // Ownership was established when the signature was first found valid. The officer may have left
-        // since.
+        // Check that the signature is the officer's own only if it has not been found valid before, because
+        // the officer may have left since.
         let officer = (subject.is_officers() && !matches!(signing.check, Check::Valid(_)))
             .then_some(stamp.by.id.as_str());
         let against = Expected { content: SignedContent::File(content), officer, at_ms: Some(stamp.at_ms) };
         let check = backend.check_signature(&context, &signing.signature, against).await?;
         if check == Check::Invalid(Fault::NoSignatory) {
-            // A missing СНИЛС is not a fault of the signature, so fail the call without recording it.
+            // No СНИЛС is registered for the officer. That is not a fault of the signature, so fail the call
+            // without recording the result.
             check.expect_not_invalid().map_err(Failure::Refused)?;
         }
         if check != signing.check {

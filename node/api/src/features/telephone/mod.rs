@@ -50,7 +50,8 @@ struct AttemptLimits {
 struct Caller {
     /// The phone number, normalized as in the index of cases. `None` if the number is hidden.
     phone: Option<String>,
-    /// The key under which failed attempts are counted.
+    /// The key under which failed attempts are counted: the phone number, or the call id if the number is
+    /// hidden.
     key: String,
 }
 

@@ -17,7 +17,8 @@ const ENTRIES_MAX: usize = 10_000_000;
 const RECORD_BYTES_MAX: u64 = 1024 * 1024;
 /// Maximum length of a name in characters, from the register's schema.
 const NAME_MAX: usize = 250;
-/// Deltas come twice a week. After a longer gap one was probably left out.
+/// The longest expected gap between two updates of the register, in days. They are published twice a week, so
+/// a longer gap causes a warning that one was probably skipped.
 const GAP_DAYS: i32 = 7;
 /// `TYPEID` of the parameter that is a postcode.
 const POSTCODE: &str = "5";

@@ -51,7 +51,7 @@ impl Index {
         let (typed, spare) = (words::of(text), words::kinds_as_names(text));
         let mut found: Vec<Candidate> =
             self.names.keys().flat_map(|place| self.match_place(*place, &typed, &spare)).collect();
-        // Drop matches that score a whole word worse than the best.
+        // Drop matches that score at least 4 points (one exactly matched word) below the best.
         let best = found.iter().map(|one| one.score).max().unwrap_or(0);
         found.retain(|one| one.score > best - 4);
         found.sort_by_key(|one| (-one.score, one.place, one.house));
@@ -77,7 +77,8 @@ impl Index {
             spare.contains(word) || typed.words.iter().any(|typed| words::fit(typed, word) > 0)
         };
         let own = &self.names[&place];
-        // A number alone names a place only if its name has nothing else.
+        // The query must match a word of the place's own name. A number counts only if the name consists of
+        // nothing but numbers.
         let only_numbers = own.iter().all(|word| words::is_number(word));
         if !own.iter().filter(|word| only_numbers || !words::is_number(word)).any(is_named) {
             return Vec::new();

@@ -126,7 +126,8 @@ pub(super) fn of(text: &str) -> Words {
     found
 }
 
-/// The words of a place's name. A street may be called `Набережная`: then that is its name.
+/// Returns the normalised words of a place's name, without place types and stop words. If none would remain,
+/// as for a street called `Набережная` (embankment), all words are retained.
 pub(super) fn of_name(name: &str) -> Vec<String> {
     let words = of(name).words;
     if words.is_empty() { tokens(name) } else { words }

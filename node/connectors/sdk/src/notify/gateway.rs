@@ -201,7 +201,8 @@ impl Gateway {
         let reply = self.without_secret(&reply);
         let reason = one_line(&format!("HTTP {} {reply}", status.as_u16()), REPLY_QUOTE_MAX);
         let reply: String = reply.chars().take(REPLY_MAX).collect();
-        // Many gateways return 200 even for errors.
+        // A rejection pattern overrides the success pattern, because many gateways return 200 even for
+        // errors.
         if taken && !never {
             return Ok(Accepted { summary: reason, reply });
         }

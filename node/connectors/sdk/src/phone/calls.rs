@@ -68,7 +68,8 @@ impl CallRequest {
     }
 }
 
-/// A file in `outgoing`.
+/// The path of a call file in Asterisk's `outgoing` folder. Dropping it removes the file unless dialling has
+/// begun.
 struct SpooledCall(PathBuf);
 
 impl SpooledCall {
@@ -78,7 +79,7 @@ impl SpooledCall {
     }
 
     fn take_back(&self) {
-        // If it is gone, Asterisk was quicker.
+        // Ignore errors, because Asterisk may already have moved the file.
         let _ = fs::remove_file(&self.0);
     }
 }
@@ -119,7 +120,8 @@ impl Dialler {
         }
         let (placed, begun) = (SpooledCall(placed), Instant::now());
         while begun.elapsed() < ENDED_WITHIN && !(begun.elapsed() > TAKEN_WITHIN && placed.waits()) {
-            // The line is added after the file was moved.
+            // Asterisk appends the `Status:` line after it moves the file to `outgoing_done`, so wait for the
+            // complete line.
             let ended = fs::read_to_string(&done).unwrap_or_default();
             if let Some(status) =
                 ended.split_inclusive('\n').find_map(|line| line.strip_prefix("Status: ")?.strip_suffix('\n'))
@@ -149,7 +151,7 @@ impl Handler for Dialler {
         let attempt = message.failed_attempts.saturating_add(1);
         // Omit part of the id, because the full case id would reveal its receipt code.
         let id: String = message.id.chars().filter(char::is_ascii_alphanumeric).skip(8).take(64).collect();
-        // Officers read these words in the case.
+        // The texts below are in Russian, because officers read them in the case.
         match self.dial(&format!("okno-{id}-{attempt}.call"), &text).await.as_ref().map(Option::as_deref) {
             Ok(Some("Completed")) => Verdict::complete("Трубку сняли", r#"{"answered":true}"#),
             Ok(Some("Expired")) if attempt >= self.tries => {

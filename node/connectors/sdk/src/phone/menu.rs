@@ -20,7 +20,7 @@ use tokio::{
     sync::Semaphore,
 };
 
-/// A form has five short fields.
+/// The size limit of a request's form, in bytes. A form has at most five short fields.
 const FORM_BYTES_MAX: usize = 1_024;
 /// Limit on callers waiting for the cluster at once; others are asked to call later.
 const CALLERS_MAX: usize = 256;

@@ -68,8 +68,8 @@ pub(super) fn not_here() -> Failure {
 }
 
 impl Backend {
-    /// Returns whether the file is referenced for a reader that matches `matches`, but has never been stored.
-    /// This happens only to files that an office accepted offline.
+    /// Returns true if an entity refers to the file and one of the file's readers satisfies `matches`, but
+    /// its content has not been stored yet. This happens only to files that an office accepted offline.
     fn file_awaited(&self, id: FileId, matches: impl Fn(&Reader) -> bool) -> Result<bool, Failure> {
         let found = self.query.snapshot().and_then(|view| view.entity::<File>(&id.to_string()));
         Ok(found.map_err(|error| self.storage_failure(error))?.is_some_and(|file| {
@@ -218,7 +218,8 @@ impl Backend {
                 context.audit.access_granted();
                 Ok(known)
             }
-            // This is not a refusal, so the message will be retried.
+            // The office has not uploaded the file yet. Report a temporary failure rather than a refusal, so
+            // that the connector retries the message.
             Some((office, None)) if self.file_awaited(id, |reader| *reader == office)? => {
                 Err(Failure::not_applied(
                     "FILE_OUT_OF_REACH",
@@ -241,7 +242,8 @@ impl Backend {
         // A lagging node must not accept a reference to a file that a commit has removed.
         self.read_barrier(context, None).await?;
         let name = okno_domain::file::plain_name(name);
-        // The file was uploaded to the cluster through this office server before the link went down.
+        // Offline, also accept a file that was uploaded to the cluster through this office server before the
+        // link went down.
         if let Some((notes, office)) = self.files.notes.as_ref().zip(self.platform.office())
             && self.scope(context)?.covers(office.code())
             && let Some(file) = notes.known(id, office.time_ms())

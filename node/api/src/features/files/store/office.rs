@@ -65,7 +65,8 @@ impl BlobStore {
         .await
     }
 
-    /// Removes abandoned uploads, and replicas that a crash has left without a note.
+    /// Removes abandoned uploads, and replicas that are not recorded as waiting for upload, which a crash can
+    /// leave behind.
     async fn sweep_office(self: &Arc<Self>, notes: &Arc<FileNotes>) -> Result<(), Failure> {
         let max_age = self.settings.unfinished_kept;
         self.uploads.lock().forget_older(max_age);

@@ -36,7 +36,8 @@ const LOST_IDS_MAX: usize = 20;
 
 /// A file that must be checked, and fetched if necessary.
 struct RepairItem {
-    /// The index of the commit that referred to the file, or 0 for an old file.
+    /// The index of the commit that referred to the file, or 0 if the file was queued for another reason,
+    /// such as damage.
     index: u64,
     since: Instant,
     due: Instant,
@@ -49,7 +50,8 @@ struct RepairItem {
 #[derive(Default)]
 struct RepairState {
     wanted: BTreeMap<Id, RepairItem>,
-    /// Every commit up to this index has been seen, or is covered by a recorded gap.
+    /// The log index up to which commits have been checked for new files. Any that were missed are counted in
+    /// `gaps`.
     followed: u64,
     /// The number of events that required a full comparison. `compared` is its value when the last completed
     /// comparison began.
@@ -208,7 +210,8 @@ async fn follow(backend: &NodeBackend) {
     }
 }
 
-/// Ensures that this node has a file, if the state knows the file.
+/// Fetches the file from a peer unless this node has it or the replicated state has no record of it. If
+/// `damaged` is set, the local replica counts only if it verifies as intact.
 async fn ensure_local(backend: &Arc<NodeBackend>, id: Id, damaged: bool) -> Result<(), FetchError> {
     let (blobs, reading) = (&backend.files, backend.clone());
     let guard = blobs.locks.acquire(&id).await;

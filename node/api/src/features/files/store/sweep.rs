@@ -82,8 +82,9 @@ fn is_removable(backend: &NodeBackend, id: &Id) -> bool {
 }
 
 /// Removes a replica if it is still removable after a ReadIndex. This is safe against an upload of the same
-/// content: the upload either pinned the replica before the lock was taken, or finds it gone afterwards. An
-/// upload whose pin has expired committed before the ReadIndex, or never will.
+/// content: the upload either pinned the replica (protected it from removal for a limited time) before the
+/// lock was taken, or finds it gone afterwards. An upload whose pin has expired committed before the
+/// ReadIndex, or never will.
 async fn remove(backend: &Arc<NodeBackend>, id: Id) -> Result<(), Failure> {
     let _turn = backend.files.locks.acquire(&id).await;
     if backend.files.is_pinned(&id) {

@@ -184,7 +184,7 @@ impl BlobStore {
         Err(refusal(RefusalClass::InvalidArgument, "FILE_TOO_LARGE", texts, &[("most", limit.to_string())]))
     }
 
-    /// Stores a complete file under its id on this node's disk, and pins it.
+    /// Stores a complete file under its id on this node's disk, and pins it against removal by the sweep.
     async fn store_locally(&self, whole: CompleteFile) -> Result<(), Failure> {
         let _turn = self.locks.acquire(whole.id()).await;
         self.pin(whole.id());
@@ -440,8 +440,8 @@ impl Backend {
         }
         let blobs = &self.files;
         let name = request.upload.as_ref().map(|upload| upload.name.clone()).unwrap_or_default();
-        // An office server is trusted with its office's history, and therefore with the sheets that it has
-        // printed.
+        // Accept a form that an office server printed offline as HTML, without type detection. The server is
+        // already trusted with its office's history.
         if from_office && name == crate::offline::SHEET_NAME {
             return Ok(FileRef { id, size: whole.size(), media: Media::Html, pages: 0, name });
         }
