@@ -85,14 +85,15 @@ impl RetryState {
             Answer::Refused(refusal) if refusal.reason == REQUEST_ID_EXPIRED && self.unknown.is_some() => {
                 return Step::End(Answer::Unknown(REQUEST_ID_EXPIRED.into()));
             }
-            // A leader on the previous release responds this way. Further attempts cannot learn more.
+            // A leader on the previous release reports an expired request id as an unknown outcome. A retry
+            // cannot learn more.
             Answer::Unknown(reason) if reason == REQUEST_ID_EXPIRED => {
                 return Step::End(Answer::Unknown(reason));
             }
             Answer::Unknown(reason) => {
                 self.leaderless_since = None;
-                // This attempt may still arrive. The larger number makes the leader store a refusal of the
-                // next one.
+                // This attempt may still arrive. A higher attempt number makes the leader commit any refusal
+                // of the retry, so that this attempt cannot be executed after it.
                 self.attempt = self.attempt.saturating_add(1);
                 self.unknown = Some(reason);
             }

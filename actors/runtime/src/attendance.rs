@@ -112,8 +112,8 @@ impl Ledger {
             Some(pending) if *pending == present => {
                 self.pending.remove(name);
             }
-            // The loss was sent before the ledger was reset and began to expect the workstation, so its next
-            // report must count as a return.
+            // The queue now considers the workstation lost, although the ledger was reset meanwhile and
+            // tracks it again. Stop tracking it, so that its next report is sent to the queue as a return.
             None if !present => {
                 self.tracked.remove(name);
             }

@@ -32,7 +32,8 @@ pub struct Call {
     pub trace: String,
 }
 
-/// An administrator's command to a system entity: release from quarantine, marker or feature level.
+/// An administrator's command to a system entity: release an entity from quarantine, make all members compare
+/// digests of their data (a marker), or raise the feature level.
 #[derive(Debug, Clone)]
 pub struct SystemCall {
     pub principal: Principal,

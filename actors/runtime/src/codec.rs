@@ -63,8 +63,9 @@ pub enum RecordKind {
 }
 
 impl RecordKind {
-    /// Returns the stable record type number: `0x100 + 16 × kind number + place`, where kind 0 holds the
-    /// shared types. Numbers below `0x100` belong to storage. Never reuse a number.
+    /// Returns the stable record type number: `0x100 + 16 × entity kind number + offset`. The offset is 0 for
+    /// a root, 1 for a part, 2 for an event and 3 for a reply; kind 0 holds the shared types. Numbers below
+    /// `0x100` belong to storage. Never reuse a number.
     pub const fn number(self) -> u16 {
         const fn of(kind: Kind, place: u16) -> u16 {
             0x100 + 16 * kind.number() as u16 + place

@@ -125,7 +125,8 @@ pub struct CourierMetrics {
 pub struct Courier {
     depths: Arc<Depths>,
     leading: bool,
-    /// The position of the running outbox scan, or `None` if the scan has finished.
+    /// The state of the outbox scan: `None` if it has finished, `Some(None)` before its first page, and
+    /// otherwise the key after which it continues.
     scan: Option<Option<MessageKey>>,
     pairs: BTreeMap<PairKey, Pair>,
     /// The messages in flight, across all scans of this term.
@@ -398,7 +399,8 @@ impl Courier {
             let Some(pair) = self.pairs.get_mut(&(source.clone(), target.clone())) else { continue };
             pair.more = page.len() > PAIR_MAX;
             page.truncate(PAIR_MAX);
-            // Count messages that the applied stream has not delivered yet. They are skipped when it does.
+            // Add to the backlog counts the messages that apply has not announced yet. When it does, they are
+            // skipped as duplicates.
             for message in page.iter().filter(|message| message.key > pair.last) {
                 self.depths.add(message);
             }

@@ -37,7 +37,8 @@ impl Snapshot {
         let directory = loaded.map(|(directory, _)| directory).unwrap_or_default();
         let mut now = directory.version();
         let outdated = |changed| EntrySince { seen: Seen::Outdated, changed };
-        // A version from the future was read before a restore.
+        // A version above the current one means that the client read it before the cluster was restored from
+        // a backup.
         if version > now || now - version > LOOK_BACK_MAX {
             return Ok(outdated(None));
         }

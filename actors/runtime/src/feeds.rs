@@ -28,9 +28,10 @@ impl Snapshot {
             .map_err(|error| unreadable(&key, &error))
     }
 
-    /// Builds the feed's next batch from at most `limit` journal entries after `passed`. No entry between the
-    /// feed's cursor and `passed` may concern the feed. Also returns the reason if the batch ends early.
-    /// Events of entities that the feed does not follow are not decoded.
+    /// Builds the feed's next batch from at most `limit` journal entries after the log index `passed`. The
+    /// caller guarantees that no entry between the feed's cursor and `passed` concerns the feed. If an entry
+    /// cannot be added, the batch ends there and is returned with the reason. Events of entities that the
+    /// feed does not follow are not decoded.
     pub fn feed_batch(
         &self,
         (source, root): (Source, &Root),

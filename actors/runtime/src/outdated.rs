@@ -24,7 +24,8 @@ impl Snapshot {
         limit: usize,
     ) -> Result<Page, StorageError> {
         self.scan_after(Table::CaseByOffice, (&[], &after_prefix(&[])), after, limit, |this| {
-            // The officer part alone shows whether the other parts have their index rows.
+            // Load only the root and the `officer:` parts. They are enough to show whether the case has a
+            // number and index rows by name and officer.
             let share =
                 load_partial::<Case>(&self.view, this, |_| vec![("officer:".into(), "officer;".into())])?;
             Ok(share.is_some_and(|(case, _)| case.head().number.is_none() || !case.is_listed()))

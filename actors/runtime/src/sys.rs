@@ -85,8 +85,9 @@ pub fn entity_of(op: &SystemOp) -> &'static str {
     }
 }
 
-/// Returns the replicated time of the last marker, or of the founding if there is no marker yet. Returns
-/// `None` if the cluster is not founded.
+/// Returns the replicated time (Unix milliseconds) of the last marker, a commit at which all members compare
+/// digests of their data. Without one it returns the time of the founding, or `None` if the cluster is not
+/// founded.
 pub fn last_marker_ms(view: &StateView) -> Result<Option<i64>, StorageError> {
     for name in [entity_of(&SystemOp::Marker), FOUNDING] {
         let key = EntityKey::parse(name).expect("names of system entities are well-formed");

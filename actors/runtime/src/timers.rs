@@ -15,8 +15,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub const IN_FLIGHT_MAX: usize = 256;
 /// Rows read at a time.
 pub const PAGE: usize = 256;
-/// The maximum number of parked timers, which belong to quarantined entities. Any others are found again by
-/// the next scan.
+/// The maximum number of parked timers: due timers that are set aside because their entity is quarantined.
+/// Any beyond the limit are found again by the next scan.
 pub const PARKED_MAX: usize = 4_096;
 /// An idle cluster commits the time at least this often, so that replicated time advances.
 pub const TIME_EVERY_MS: i64 = 60_000;
@@ -51,8 +51,9 @@ pub trait TimerReads {
     /// Returns the timestamp that the leader would give a commit now, or `None` if its clock has stepped and
     /// no majority of members agrees with it.
     fn stamp_ms(&self) -> Option<i64>;
-    /// Returns the replicated time of the last marker, or of the founding if there is no marker yet. Returns
-    /// `None` if the cluster is not founded.
+    /// Returns the replicated time (Unix milliseconds) of the last marker, a commit at which all members
+    /// compare digests of their data. Without one it returns the time of the founding, or `None` if the
+    /// cluster is not founded.
     fn last_marker_ms(&self) -> Result<Option<i64>, StorageError>;
 }
 
@@ -374,8 +375,8 @@ impl Scanner {
         }
     }
 
-    /// Places a marker when the last one is old enough. The stored marker time decides, so neither a leader
-    /// change nor a restart shifts the schedule.
+    /// Requests a marker (a comparison of all members' data) once the last one is `marker_every_ms` old. Its
+    /// time is read from storage, so neither a leader change nor a restart shifts the schedule.
     fn place_marker(
         &mut self,
         now: u64,

@@ -9,7 +9,8 @@ use okno_storage::error::StorageError;
 
 impl Snapshot {
     /// Lists up to `limit` of an office's transfer registers, newest first, starting at the office's sequence
-    /// number `from`. `office` must not contain a zero byte.
+    /// number `from`. With `unfinished`, it lists only unfinished transfers. `office` must not contain a zero
+    /// byte.
     pub fn transfers(
         &self,
         office: &str,

@@ -95,7 +95,8 @@ impl Work {
         }
     }
 
-    /// True for work that completes what was begun earlier and is admitted when new work no longer is.
+    /// Returns true for a response message or one of the cluster's own system operations. Such work completes
+    /// something begun earlier, so it is still admitted when new work is not.
     pub fn is_completion(&self) -> bool {
         match self {
             Self::Message(message) => message.answers.is_some(),

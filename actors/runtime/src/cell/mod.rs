@@ -195,8 +195,8 @@ impl<E: Registered> Cell<E> {
         #[cfg(feature = "mutants")]
         propagate_mutant();
         if env.worlds.level() < BASE {
-            // The leader raises such a cluster's level within a second. Formats older than the first
-            // release's are never written.
+            // Formats older than the first release's are never written, so decide nothing yet. The leader
+            // raises the feature level to `BASE` within a second.
             return CellOutput::NotNow(Cause::EntityRebuilding);
         }
         let now_ms = input.stamp_ms.max(self.last_ms);

@@ -354,8 +354,8 @@ impl<E: Registered> Cell<E> {
                 }
                 _ => None,
             };
-            // A deferred response needs no check either, because the responding entity limits how many
-            // requests it holds.
+            // Only requests need room in the target's backlog. A response that is sent later than its request
+            // was consumed needs none, because the responding entity limits how many requests it holds.
             let needs_room = answers.is_none() && send.message.role() == MessageRole::Request;
             if needs_room && !env.depths.has_room(&self.key, &target) {
                 if send.message.is_droppable() {
@@ -458,7 +458,8 @@ impl<E: Registered> Cell<E> {
         }
         let after = self.rows(&touched);
 
-        // Data that needs a higher feature level was already refused with the event that introduces it.
+        // Encoding does not fail for lack of a feature level here: an event that introduces data of a higher
+        // level has already been refused.
         let stored = |record: Record| Value { tag: record.tag, body: dedup_body(record.body, events) };
         let Ok(root) = codec::encode_at(RecordKind::Root(E::KIND), level, &self.state.root()) else {
             return false;

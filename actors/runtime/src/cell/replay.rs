@@ -32,7 +32,8 @@ const OFFICE_PRINCIPALS: [&str; 6] = ["operator", "workstation", "kiosk", "board
 /// the cluster just as the link failed is among the first commits after the office's replica position.
 const SEARCHED_MAX: usize = 256;
 
-/// The result of looking up a journal entry's request in the cluster's request records.
+/// The result of looking up an offline journal entry's request in the cluster's request records. `repeated`
+/// is true if the cluster has already executed the request.
 #[derive(Default)]
 struct RequestLookup {
     repeated: bool,

@@ -148,7 +148,8 @@ impl Leases {
         let tracked = self.channels.get_mut(code).ok_or(MESSAGE_UNKNOWN.code)?;
         let until_ms = now_ms + tracked.work_ms;
         let lease = tracked.held(connector, id, token)?;
-        // A process believed to have lost the delivery may learn of it by retrying its last call.
+        // An acknowledgement also revives a delivery marked as `gone`, because the connector may have
+        // received it again by retrying its last call.
         if lease.phase == Phase::Delivered || lease.gone {
             lease.phase = Phase::Working;
             lease.gone = false;
@@ -225,8 +226,8 @@ impl Leases {
         }
     }
 
-    /// Returns the expired leases by channel, at most one command's worth each. Channels in `busy` are
-    /// skipped.
+    /// Returns the expired leases by channel code, at most `ITEMS_MAX` per channel (one `Lapse` command).
+    /// Channels in `busy` already have such a command in flight and are skipped.
     pub fn due(&mut self, now_ms: u64, busy: &BTreeSet<String>) -> Vec<(String, Vec<Lapsed>)> {
         let mut initial = Vec::new();
         for (code, tracked) in self.channels.iter_mut().filter(|(code, _)| !busy.contains(*code)) {

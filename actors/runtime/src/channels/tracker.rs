@@ -143,7 +143,8 @@ impl ChannelTracker {
             let take_up = |code: &str, read: &Read<Channel>| {
                 let now_ms = self.0.clock.now_ms();
                 if known == Some(term) {
-                    // Assume that they are acknowledged, because a connector does not acknowledge twice.
+                    // The task was restarted within this term. Treat the deliveries as acknowledged, because
+                    // a connector that has acknowledged one does not do so again.
                     leases.reload(code, &read.value, read.head_index, Phase::Working, now_ms);
                 } else {
                     leases.begin(code, &read.value, read.head_index, term, now_ms);

@@ -48,7 +48,8 @@ use std::sync::Arc;
 /// A request whose id was created up to this long after the last contact may still have reached the cluster,
 /// because clocks differ.
 const CLOCK_SKEW_MAX_MS: i64 = 10 * MINUTE_MS;
-/// The maximum age of the time that readers see.
+/// While offline, the office commits the current time at this interval, so that the replicated time that
+/// readers see keeps advancing.
 const TIME_EVERY_MS: i64 = 30_000;
 /// The number of outbox messages read at a time.
 const PAGE: usize = 256;
@@ -203,8 +204,8 @@ impl Office {
         self.apply(&commit, ExtraWrites::default()).map(drop)
     }
 
-    /// Returns the unused case numbers as a series and a range of positions, in the order in which they are
-    /// issued.
+    /// Returns the unused case numbers of each block that the cluster has reserved for this office, as
+    /// (series, range of positions in the series), in the order in which they are issued.
     pub(super) fn free_numbers(&self) -> impl Iterator<Item = (u64, std::ops::Range<u64>)> {
         let next = self.saved.number;
         let left = self.saved.blocks.iter().filter(move |block| (block.series, block.to) > next);

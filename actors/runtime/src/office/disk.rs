@@ -48,7 +48,8 @@ pub(super) enum Phase {
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 pub(super) struct Saved {
     pub phase: Phase,
-    /// The position up to which frames have been fetched. `pending` is the number of the next pending frame.
+    /// The position in the cluster's journal up to which frames (batches of replica updates) have been
+    /// fetched. `pending` is the number under which the next frame is stored until it is applied.
     pub place: Option<ReplicaPosition>,
     pub pending: u64,
     /// The cluster index that the entities reflect, or `None` if the replica is incomplete.
@@ -64,8 +65,8 @@ pub(super) struct Saved {
     pub offset_ms: i64,
     /// The timestamp of the last journal entry.
     pub stamp_ms: i64,
-    /// The sequence number of the last journal entry written. The next two fields hold those of the last
-    /// entry synced and the last removed.
+    /// The sequence numbers of the last offline journal entry that was written here (`written`), accepted by
+    /// the cluster (`synced`) and deleted after its retention period (`removed`).
     pub written: u64,
     #[serde(rename = "told")]
     pub synced: u64,

@@ -69,8 +69,8 @@ pub struct Status {
     /// True if the cluster writes formats that this program cannot read. Until it is upgraded, the office
     /// server only proxies calls.
     pub outdated: bool,
-    /// The number of journal entries not yet synced. `things` counts those that are user actions on a case or
-    /// the queue.
+    /// The number of journal entries not yet synced. `actions` counts those of them that are user actions on
+    /// a case or the queue.
     pub unsynced: u64,
     pub actions: u64,
     /// The number of unused case numbers in the office's blocks.
@@ -86,7 +86,8 @@ pub(super) struct Link {
     alive_ms: u64,
     sync_status: Option<SyncStatus>,
     attached: bool,
-    /// True if the last frame had caught up with the cluster and no long sync has followed it.
+    /// True if the last frame brought the replica up to date, and no backlog of more than
+    /// [`FINAL_BATCH_ENTRIES`] entries has been pushed since.
     caught_up: bool,
     /// True if the last sync request made no progress.
     stalled: bool,
@@ -292,8 +293,9 @@ impl Office {
         if !outdated {
             self.store_frame(frame)?;
         } else if self.saved.phase == Phase::Linked {
-            // Advance the position anyway, so that the share is not fetched repeatedly. An upgraded program
-            // starts from scratch.
+            // This program cannot read the cluster's formats, so it drops its replica. It still advances the
+            // position, so that the same data is not fetched repeatedly. An upgraded program fetches
+            // everything again.
             self.drop_replica()?;
             self.saved.place = Some(frame.place.clone());
         }
@@ -351,8 +353,9 @@ impl Office {
         Some(stamp_ms.saturating_add_unsigned(now.monotonic_ms.saturating_sub(monotonic_ms)))
     }
 
-    /// Returns the correction to add to the server's clock. It becomes 0 once somebody has corrected a wrong
-    /// clock.
+    /// Returns the milliseconds to add to the server's clock to get the cluster's time. It is the offset
+    /// measured at the last contact, or 0 if that exceeded two minutes and the clock has since been
+    /// corrected.
     fn offset(&self, now: Now) -> i64 {
         let near = |counted_ms: i64| counted_ms.abs_diff(now.wall_ms) < MINUTE_MS.unsigned_abs();
         let corrected = self.saved.offset_ms.abs() > 2 * MINUTE_MS && self.counted(now).is_some_and(near);

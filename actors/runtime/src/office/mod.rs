@@ -89,7 +89,7 @@ pub struct Office {
     generation: Arc<AtomicU64>,
     /// The term of local commits. Each start uses a new one.
     term: u64,
-    /// The index as of which the catalogue and directory must be loaded.
+    /// The minimum index that the cached catalogue and directory must reflect. An older cache is reloaded.
     world_at: u64,
     queue: Option<Box<Cell<Queue>>>,
     /// True if the most recently used cell is invalid and must not be reused.
@@ -108,7 +108,8 @@ impl Office {
         let mut saved: Saved =
             engine.get(Cf::Log, disk::SAVED)?.map_or(Ok(Saved::default()), |row| disk::decode(&row))?;
         if saved.origin == 0 {
-            // None of the fetched data was stored.
+            // The replica holds no frame, for example because an outdated program skipped them, so fetch
+            // everything from scratch.
             saved.place = None;
         }
         if mutants::is(Mutant::ForgetNumberPlace) {

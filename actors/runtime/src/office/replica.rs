@@ -133,8 +133,8 @@ impl Office {
     fn frame_batch(&self, frame: &Frame) -> Result<Batch, StorageError> {
         let mut batch = Batch::default();
         for (at, piece) in frame.pieces.iter().enumerate() {
-            // The rows to delete are read from the store, not the batch, so only the last full piece of an
-            // entity may be written.
+            // Skip a piece if a later one replaces the whole entity. The rows to delete are read from the
+            // store, not the batch, so the skipped piece's rows would otherwise remain.
             if !frame.pieces[at + 1..].iter().any(|later| later.whole && later.entity == piece.entity) {
                 self.put(piece, &mut batch)?;
             }

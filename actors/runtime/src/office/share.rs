@@ -274,8 +274,8 @@ impl Source<'_> {
             }
         }
         for (entity, names) in touched {
-            // Skip this when only the root changed, as for a block of case numbers. `names` always contains
-            // the timers part.
+            // A directory change may have moved people to this office, so send its staff again. Skip that if
+            // only the root changed, as for a block of case numbers; `names` then holds just the timers part.
             if kind_of(&entity) == Kind::Directory && names.len() > 1 {
                 STAFF_KINDS.into_iter().try_for_each(|kind| self.add_staff(kind, builder))?;
             }
@@ -315,7 +315,7 @@ impl Source<'_> {
                 }
             }
         } else if self.view().root(entity)?.is_some_and(|(head, _)| head == row.index) {
-            // If this is not the entity's last commit, a later row sends it.
+            // Send the entity only at the journal row of its last commit, so that it is sent once.
             builder.add(self.full_piece(kind, entity)?);
         }
         self.add_request(row, kind, builder)

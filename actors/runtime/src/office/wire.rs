@@ -27,8 +27,8 @@ pub enum SyncRequest {
     /// Redeems an invitation. `code` is the SHA-256 of the invitation code. The generation in `pass` is
     /// ignored.
     Claim { code: [u8; 32], pass: Pass, secret: Content },
-    /// Starts a session. A server that has not unlocked its disk yet sends `written: None` and receives the
-    /// disk secret.
+    /// Starts a session. `written` is the sequence number of the server's last offline journal entry. A
+    /// server that has not unlocked its disk yet sends `None` and receives the disk secret.
     Attach { pass: Pass, written: Option<u64> },
     #[serde(rename = "Tell")]
     Push(Box<SyncBatch>),
@@ -159,7 +159,9 @@ pub struct SyncStatus {
     pub level: u32,
     /// The node's clock, milliseconds since the Unix epoch.
     pub now_ms: i64,
-    /// The sequence number of the last journal entry accepted. `None` tells the server to use its own value.
+    /// The sequence number of the last offline journal entry that the cluster has accepted from this server.
+    /// `None` means that the cluster has no position for this server's journal, so the server keeps its own
+    /// value.
     #[serde(rename = "told")]
     pub synced: Option<u64>,
     pub keeping: HallOwner,

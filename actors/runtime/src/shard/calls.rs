@@ -320,8 +320,9 @@ impl<H> Shard<H> {
                     return;
                 };
                 self.callers -= join.callers.len();
-                // This refusal is not stored, and an earlier attempt may arrive after the release and be
-                // executed. Only a first attempt may therefore get a final refusal.
+                // A refusal because of a quarantine is not stored, so an earlier attempt could still be
+                // executed after the entity is released. A retry therefore gets "not applied" instead of a
+                // final refusal.
                 let respond = match respond {
                     Answer::Quarantined(_) if join.attempt > 1 => Answer::NotApplied(Cause::EntityFailed),
                     other => other,

@@ -218,8 +218,8 @@ struct LeadershipCheck<H> {
 struct EarlyRejection<H> {
     item: Item<H>,
     answer: Answer,
-    /// The cause to return instead if another attempt of the request exists by then. An earlier attempt may
-    /// still be executed, and this rejection is not stored.
+    /// The "not applied" cause to return instead of `answer` if the request has been retried by the time
+    /// leadership is confirmed. The rejection is not stored, so an earlier attempt could still be executed.
     retried: Cause,
 }
 
@@ -371,7 +371,8 @@ pub struct Shard<H> {
     rejected: Vec<EarlyRejection<H>>,
     tickets: BTreeMap<u64, LeadershipCheck<H>>,
     next_ticket: u64,
-    /// The eviction queue (clock algorithm): activations in the order in which they were last examined.
+    /// The eviction queue (clock algorithm), in the order of examination. Each element is an activation and
+    /// its `last_used` time when it was queued.
     sweep: VecDeque<(u64, u64)>,
     next_sweep: u64,
     /// Entities in [`Phase::Passing`] or [`Phase::Backoff`].
