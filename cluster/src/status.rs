@@ -115,7 +115,8 @@ pub struct ClusterStatus {
     pub members: Vec<MemberStatus>,
     /// Replicated time: the largest applied timestamp.
     pub time_ms: i64,
-    /// Hash chain at `applied`.
+    /// The value of the hash chain over all log entries up to `applied`. It must be equal on all members at
+    /// that index.
     pub chain: [u8; 32],
     pub phase: NodePhase,
     /// The replicated feature level. No format of a higher level may be written.
@@ -133,7 +134,7 @@ pub struct MemberAlarm {
     /// The severity: 1 needs attention, 2 means that something does not work, and 3 means that service is at
     /// risk.
     pub severity: u8,
-    /// The time at which the alarm was raised, by that node's clock.
+    /// The time at which the alarm was raised, in Unix milliseconds by the clock of the node that raised it.
     pub since_ms: i64,
     pub text_ru: String,
     pub text_en: String,

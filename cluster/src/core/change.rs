@@ -267,7 +267,8 @@ impl Driver {
             && !answered()
     }
 
-    /// Returns `why`, or `NotReady` while the log position of one of `nodes` is unknown.
+    /// Returns the error for a rejected change: `why`, or the temporary `NotReady` if a new leader does not
+    /// know the log position of one of `nodes` yet.
     fn unless_unknown(&self, nodes: &[NodeId], why: ChangeError) -> ChangeError {
         if nodes.iter().any(|node| self.is_unknown(*node)) { ChangeError::NotReady } else { why }
     }
@@ -313,7 +314,8 @@ impl Driver {
         let complete = |node: &NodeId| self.peer_info.complete.as_ref().is_none_or(|all| all.contains(node));
         let learners: Vec<NodeId> = self.table.learners().filter(complete).collect();
         if !learners.is_empty() {
-            // Append queued proposals first, for the same reason as in `change`.
+            // Append queued proposals first, because a learner's lag is measured against the log that
+            // precedes its promotion.
             self.flush(fx);
         }
         for node_id in learners {

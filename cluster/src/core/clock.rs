@@ -47,8 +47,9 @@ pub struct ClockGuard {
 /// that produced it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ClockCheck {
-    /// The largest allowed offset of a timestamp from this node's clock, or `None` if there are too few
-    /// clocks.
+    /// How far a commit's timestamp may be ahead of this node's clock, in milliseconds. If it is negative,
+    /// timestamps are held back by that much. `None` means no limit, because fewer than [`CLOCKS_MIN`] clocks
+    /// are known.
     pub ceiling_ms: Option<i64>,
     /// A majority of voters is within [`AGREE_MS`] of each other.
     pub agreed: bool,

@@ -90,7 +90,7 @@ pub enum Event {
     },
     /// Messages to this peer were lost.
     Unreachable(NodeId),
-    /// All incarnations are pinned on disk, so the node may vote and campaign.
+    /// The founders' incarnations are recorded in `identity`, so the node may vote and campaign.
     Pinned,
     /// No hash can reach a majority of members any more, so no further proposals are admitted.
     StopIntake,
@@ -110,7 +110,7 @@ pub enum ReadId {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ReadRequest {
     pub id: ReadId,
-    /// The driver time after which the read fails with `TimedOut`.
+    /// The time after which the read fails with `TimedOut`, in milliseconds of the driver's monotonic clock.
     pub deadline_ms: u64,
 }
 
@@ -186,7 +186,8 @@ pub struct Quarantine {
 pub struct Effects {
     /// Proposals that are now in the log. Register them before anything can be applied.
     pub proposed: Vec<Waiter>,
-    /// Set if leadership ended. Proposals after this index have an unknown outcome.
+    /// The commit index at which this node lost leadership, if it did in this turn. Proposals after this
+    /// index have an unknown outcome.
     pub lost: Option<u64>,
     /// The outcomes of proposals that never reached the log.
     pub answers: Vec<Answer>,

@@ -72,7 +72,7 @@ impl Driver {
         } else if self.backlogged() {
             Some(NotApplied::Overloaded)
         } else if p.data.is_empty() {
-            // Only a new leader's first entry is empty. A commit never is.
+            // Refuse empty data, because an empty log entry means a new leader's first entry, not a commit.
             Some(NotApplied::Closed)
         } else {
             None

@@ -76,7 +76,9 @@ pub struct SnapshotState {
     pub(super) source: SnapshotSource,
     /// True while a snapshot is being taken.
     taking: bool,
-    /// No snapshot is taken before this time, and an unused one is dropped [`SNAPSHOT_RETENTION_MS`] after it.
+    /// The monotonic time at which a snapshot was last taken or sent; an unused one is dropped
+    /// [`SNAPSHOT_RETENTION_MS`] later. After a failure to take one, it is the future time before which no
+    /// other is taken.
     since_ms: u64,
     /// The number of consecutive failed transfers of the current snapshot.
     failures: u32,

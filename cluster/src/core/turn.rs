@@ -51,9 +51,11 @@ pub trait Shell {
     fn check_clocks(&mut self) -> ClockCheck;
     /// Returns the current information about other nodes.
     fn peer_info(&self) -> PeerInfo;
-    /// See [`steps::auto_level`].
+    /// Returns the feature level to which the leader should raise the cluster, if any; see
+    /// [`steps::auto_level`].
     fn auto_level(&self) -> Option<u32>;
-    /// Returns the log retention limits and the positions for which the log is retained.
+    /// Returns the log retention limits, and the indexes up to which recently seen members have applied the
+    /// log and the archiver has archived it.
     fn retention(&self) -> (Retention, Vec<u64>);
     /// Runs a storage operation. The implementation may put it under a watchdog, since the disk can hang.
     fn stores<T>(&mut self, work: impl FnOnce(&mut Identity, &LogStore) -> T) -> T;
@@ -87,7 +89,8 @@ pub enum Action {
     Members(Arc<MemberTable>),
     /// The new configuration, for which apply is waiting.
     Configured(Configured),
-    /// See [`Effects::take_snapshot`], [`Effects::send_snapshots`] and [`Effects::drop_snapshot`].
+    /// Takes a snapshot and reports it with [`Event::SnapshotTaken`]. The next two actions send that snapshot
+    /// to a member and delete it.
     TakeSnapshot,
     SendSnapshot(Message),
     DropSnapshot,
@@ -101,7 +104,8 @@ pub enum Action {
 #[derive(Debug)]
 pub enum Reply {
     Outcomes(Answers),
-    /// See [`crate::api::ShardNotice::LaneClosed`].
+    /// The lane is closed, and none of its proposals has a log index above the given one; see
+    /// [`crate::api::ShardNotice::LaneClosed`].
     LaneClosed(Lane, u64),
     /// The result of a transfer with its ticket. Ticket 0 means that the node started the transfer itself.
     Transfer(u64, Result<NodeId, TransferError>),
@@ -290,7 +294,8 @@ impl TurnRunner {
                 entry_bytes: self.entry_bytes.mean(),
             };
             let through = retention::truncate_through(retention, positions);
-            // Each truncation leaves a range tombstone, so do it rarely, but not too late.
+            // Each truncation leaves a range tombstone in the database, so wait until enough entries can be
+            // removed at once.
             if through.saturating_sub(truncated) >= retention::STEP_MIN.min(retention.tail) {
                 log.cut(through)?;
             }

@@ -19,7 +19,8 @@ struct ApplyState {
 pub struct ApplySignal {
     state: Mutex<ApplyState>,
     wake: Condvar,
-    /// Ends a pause. It is separate from `wake`, so that a rising watermark does not.
+    /// Wakes the apply thread early from [`ApplySignal::pause`]. It is separate from `wake`, so that newly
+    /// committed entries alone do not end the pause.
     hurry: Condvar,
 }
 

@@ -133,7 +133,8 @@ pub struct Hub {
     pub founded_here: AtomicBool,
     /// True while this node's disk is full. Entries from a leader are then dropped.
     pub disk_stopped: AtomicBool,
-    /// See [`PeerInfo::complete`].
+    /// The learners that hold all data stored outside the log and so may be promoted, or `None` if there is
+    /// no such data.
     pub complete: Mutex<Option<BTreeSet<NodeId>>>,
     /// The index up to which the log is archived, or `u64::MAX` if there is no archiver.
     pub archived: AtomicU64,
@@ -408,8 +409,8 @@ impl Hub {
         PeerInfo { complete, ..PeerInfo::new(self.reader.level(), reachable, &self.members.lock()) }
     }
 
-    /// Returns the positions for which the log is retained: those of recently seen members and of the
-    /// archiver.
+    /// Returns the log indexes after which entries are still needed: the applied index of each recently seen
+    /// member, and the archived index.
     pub fn positions(&self) -> Vec<u64> {
         let within = u64::try_from(self.settings.raft.keep_log_for.as_millis()).unwrap_or(u64::MAX);
         let mut all = self.peers.lock().positions(self.now_ms(), within);
@@ -559,7 +560,8 @@ impl Hub {
         self.role.send_replace(role);
     }
 
-    /// See [`steps::auto_level`].
+    /// Returns the feature level to which the leader should raise the cluster, if any; see
+    /// [`steps::auto_level`].
     pub fn auto_level(&self) -> Option<u32> {
         steps::auto_level(&self.reader, &self.members.lock(), self.founded_here.load(Acquire))
     }

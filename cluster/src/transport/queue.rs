@@ -41,7 +41,8 @@ struct State {
     sent: BTreeMap<u64, Reply>,
     gossip: Option<Gossip>,
     next_id: u64,
-    /// True while the linger timer is running.
+    /// True while non-urgent messages are being delayed, for up to [`LINGER`], so that they can share a
+    /// frame.
     lingering: bool,
     /// Detects a busy stream of appends.
     pace: Pace,

@@ -81,7 +81,8 @@ impl SnapshotSender {
                 Some(Some(SendSnapshotResponse { wanted: Some(wanted), .. })) => {
                     let file = usize::try_from(wanted.file).unwrap_or(usize::MAX);
                     let place = Some((file, wanted.offset));
-                    // Skipping data that it has from an earlier transfer counts as progress.
+                    // A request for a position beyond all earlier ones is progress, not a rejection: the
+                    // receiver is skipping data that it has from an earlier transfer.
                     refused = if place > furthest { 0 } else { refused + 1 };
                     furthest = furthest.max(place);
                     if refused > REFUSED_MAX {

@@ -26,8 +26,9 @@ use zeroize::Zeroizing;
 pub const IDENTITY_NAME: &str = "machine.toml";
 const FORMAT: u32 = 1;
 const FILE_BYTES_MAX: u64 = 4096;
-/// The start of the first line, which ends with the SHA-256 of the rest. It stops a corrupt counter or salt
-/// from looking like another server's.
+/// The start of the file's first line, which ends with the SHA-256 of the remaining lines. With this
+/// checksum, a damaged start counter or salt is reported as corruption rather than mistaken for another
+/// server's.
 const HEAD: &str = "# Written by okno-office. Never edit it, and never copy it to another machine. ";
 
 #[derive(Clone, Serialize, Deserialize)]
@@ -122,8 +123,8 @@ impl ServerIdentity {
         self.save(Record { starts, start, confirmed: false, ..self.record.clone() })
     }
 
-    /// Records that the cluster has accepted this start as the office's active server. Repeated calls are
-    /// free.
+    /// Records that the cluster has accepted this start as the office's active server. Repeated calls write
+    /// nothing.
     pub fn confirm_start(&mut self) -> Result<(), SealedError> {
         self.ensure_locked()?;
         if self.record.confirmed {

@@ -162,7 +162,8 @@ pub struct RowChange {
     pub value: Option<Option<Value>>,
 }
 
-/// Identifies an outbox message. Messages between the same source and target are delivered in key order.
+/// Identifies an outbox message. `commit` is the commit that sent it, and `place` its position among that
+/// commit's messages. Messages between the same source and target are delivered in key order.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct MessageKey {
     pub target: EntityKey,

@@ -48,7 +48,8 @@ pub struct IdentityRecord {
     pub pins: Vec<(u64, Uuid)>,
     pub term: u64,
     pub vote: u64,
-    /// The term of the last entry known to be synced. It is compared together with `synced_index`.
+    /// The term of the last log entry known to be synced to disk; `synced_index` is its index. A log that
+    /// ends before this (term, index) has lost data.
     pub synced_term: u64,
     pub synced_index: u64,
     /// Name of the live database directory.

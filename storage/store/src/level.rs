@@ -26,7 +26,8 @@ pub const REQUESTS_IN_JOURNAL: u32 = 8;
 
 /// The format version of all commits except notes.
 pub(crate) const COMMIT_VERSION: u16 = 1;
-/// The format version of note commits. Only the number differs from the regular format.
+/// The format version of commits that carry a `SystemOp::Note`. Their layout is the same as in
+/// [`COMMIT_VERSION`].
 pub(crate) const COMMIT_VERSION_NOTE: u16 = 2;
 /// The commit format version of the simulated next release. No real format will ever use this number.
 pub(crate) const COMMIT_VERSION_NEXT: u16 = 0x7FFF;

@@ -56,7 +56,7 @@ pub enum Mutant {
     LoseDeferredTimer,
     /// Priority visitors are always called first, without the fairness limit (the domain's queue).
     CallUnbounded,
-    /// Deliveries expire by a former leader's leases (the domain's channels).
+    /// A former leader's report that a delivery lease has expired is accepted (the domain's channels).
     HeedFormerClock,
     /// A file is renamed into place without an fsync (`files`, and the simulator's disks).
     SkipFileFsync,

@@ -85,7 +85,8 @@ struct JournalV1<'a> {
 /// The fields that version 2 of a journal row adds to the metadata. Only rows with events use version 2.
 #[derive(Serialize, Deserialize)]
 struct JournalV2 {
-    /// Replicated time minus the commit's own timestamp.
+    /// How many milliseconds before the row's replicated time the commit was decided, for example by an
+    /// offline office.
     earlier_ms: i64,
     request: Option<[u8; 16]>,
 }

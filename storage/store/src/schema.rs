@@ -209,14 +209,14 @@ struct OriginV1<'a> {
 #[derive(Serialize, Deserialize)]
 struct RequestV1<'a> {
     id: [u8; 16],
-    /// The principal, or `None` if it is the origin's.
+    /// The principal that made the request, or `None` if it is the principal in the commit's `origin`.
     principal: Option<&'a str>,
     hash: [u8; 32],
 }
 
 #[derive(Serialize, Deserialize)]
 struct ReplyV1<'a> {
-    /// The request, or `None` if it is the origin's.
+    /// The request that the reply answers, or `None` if it is the request in the commit's `origin`.
     #[serde(borrow)]
     request: Option<RequestV1<'a>>,
     #[serde(borrow)]

@@ -168,8 +168,8 @@ impl StateStore {
         &self.position
     }
 
-    /// Applies the contiguous entries that follow `mark().index`, as one unsynced batch whose size the caller
-    /// limits. `commit` is raft's commit index, at least the last entry's index.
+    /// Applies the contiguous entries that follow the applied index, as one unsynced batch whose size the
+    /// caller limits. `commit` is raft's commit index, at least the last entry's index.
     ///
     /// It stops early after a `SystemOp::Marker`, and before and after a configuration entry. If the returned
     /// `last` is not the last entry given, call it again with the rest. A configuration entry forms its own
@@ -279,7 +279,8 @@ impl StateStore {
             rows::node_mark(position.commit, &position.conf_state)?,
         );
         if position.index == 0 {
-            // Nothing was ever applied, and readers expect either both position rows or neither.
+            // Nothing was ever applied, so `MARK` does not exist yet. Write it too, because readers expect
+            // both `MARK` and `NODE_MARK` or neither.
             let first = MarkV1(position.index, position.term, position.chain, position.time_ms);
             batch.put(Cf::Meta, keys::MARK.to_vec(), rows::mark(&first)?);
         }

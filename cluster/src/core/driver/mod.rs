@@ -59,7 +59,8 @@ pub struct Start {
     pub applied: u64,
     /// True if the founding commit is applied.
     pub founded: bool,
-    /// True if all incarnations are pinned in `identity`.
+    /// True if `identity` records the incarnations of all founders, or this node joined later. While it is
+    /// false, the node neither votes nor campaigns.
     pub pinned: bool,
     /// The (term, index) of the last synced entry, as recorded in `identity`.
     pub synced: (u64, u64),
@@ -139,7 +140,8 @@ pub struct Driver {
     sequence: u64,
     /// Raft's hard state as it is on disk, or about to be.
     saved: HardState,
-    /// The (term, index) of the last synced entry. The next field is the value recorded in `identity`.
+    /// The (term, index) of the last log entry that is synced to disk. `synced_recorded` is the value last
+    /// written to `identity`, which may lag.
     synced: (u64, u64),
     synced_recorded: (u64, u64),
     synced_recorded_at_ms: u64,

@@ -88,8 +88,9 @@ impl Driver {
         (std::mem::replace(&mut self.saved, now) != now).then_some(now)
     }
 
-    /// Returns the synced watermark that `identity` must hold before the tail from `first` on is truncated,
-    /// or `None` if it need not change.
+    /// Returns the (term, index) that `identity` must record as the last synced entry before the log is
+    /// truncated from index `first` on, or `None` if its value need not change. A higher value would make the
+    /// shorter log look like data loss after a crash.
     fn lowered_watermark(&self, first: u64) -> Option<(u64, u64)> {
         if first > self.log.last_index() {
             return None;

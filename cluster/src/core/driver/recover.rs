@@ -5,8 +5,9 @@ use okno_storage::{
     log::{HardState, LogStore},
 };
 
-/// Merges the term and vote from `identity` and the database, and checks the log against the synced
-/// watermark.
+/// Returns the hard state to start with, using the newer (term, vote) of `identity` and `database`. Fails if
+/// they hold different votes in one term, or if the log ends before `synced`, the (term, index) of the last
+/// entry known to be on disk.
 pub fn recover(
     identity: (u64, u64),
     database: HardState,

@@ -62,12 +62,12 @@ pub struct Manifest {
     /// The snapshot index S. Exactly the entries up to and including it are applied.
     pub index: u64,
     pub term: u64,
-    /// Hash chain at S.
+    /// The hash chain's value at `index`.
     pub chain: [u8; 32],
     pub time_ms: i64,
     pub conf_state: Bytes,
     pub members: Members,
-    /// Replicated feature level at S.
+    /// The replicated feature level at `index`.
     pub level: u32,
     pub files: Vec<ManifestFile>,
 }

@@ -165,7 +165,7 @@ impl Candidate {
         if rows::parse_node_mark(&node_mark)? != (index, expected.conf_state.clone()) {
             return mismatch("commit index or configuration state");
         }
-        // Loading the log lets us check that it is truncated at S and has no entries.
+        // A snapshot's log must be empty and truncated at the snapshot's index.
         let log = log::load(read)?;
         if log.truncated != (index, term) || log.last != index || log.hard_state != HardState::default() {
             return mismatch("it holds a log, or another node's vote");

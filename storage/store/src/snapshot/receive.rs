@@ -67,8 +67,8 @@ impl Receiver {
         Ok(receiver)
     }
 
-    /// Advances past files that are already complete and correct. It resumes the first incomplete one if
-    /// `same` is set, and otherwise discards it.
+    /// Advances past files that are already complete and correct. The first incomplete file is resumed if
+    /// `same` is set, which means that it belongs to this same snapshot, and is otherwise discarded.
     fn skip_received(&mut self, same: bool, throttle: Throttle<'_>) -> Result<(), SnapshotError> {
         while let Some(file) = self.manifest.files.get(self.file) {
             let name = file.name.clone();

@@ -120,8 +120,8 @@ impl DatabaseHome for RocksHome {
         let engine = match RocksEngine::open(&path, &self.options) {
             Ok(engine) => engine,
             Err(error) => {
-                // Remove it now. A later snapshot at this index gets another name, so nothing else would
-                // until a restart.
+                // Remove the unusable directory now. A later snapshot at this index gets another name, so
+                // this one would stay on disk until a restart.
                 files::remove_directory(&path)?;
                 return Err(error.into());
             }
