@@ -56,8 +56,8 @@ impl RevocationList {
                 signer = Some(authority.public_key().raw.to_vec());
                 break;
             }
-            // An authority with the same name but another key may have signed it, unless the list names this
-            // key.
+            // The signature does not match this authority's key. Another authority with the same name may
+            // have signed the list, so it counts as damaged only if it names this key's identifier.
             let own_id = authority.extensions().iter().find_map(|found| match found.parsed_extension() {
                 ParsedExtension::SubjectKeyIdentifier(id) => Some(id),
                 _ => None,
@@ -117,7 +117,8 @@ impl RevocationList {
         now >= self.next_update
     }
 
-    /// Returns the seconds until expiry, if the list expires soon.
+    /// Returns the seconds until the list expires, if that is less than both a week and a quarter of its
+    /// lifetime. Returns `None` otherwise, or if it has already expired.
     pub fn ends_soon(&self, now: i64) -> Option<i64> {
         let notice = ((self.next_update - self.age.0) / 4).min(NOTICE_SECONDS_MAX);
         let left = self.next_update.saturating_sub(now);

@@ -169,8 +169,8 @@ impl Trust {
                 self.lists.is_empty() || self.lists.iter().any(of_it)
             });
             if !to_rustls_error {
-                // An authority that may have intermediates might issue nothing directly, so that is only a
-                // warning.
+                // Certificates that this authority issued directly are rejected without its revocation list.
+                // That is only a warning if it may have intermediates, because it might issue none directly.
                 let issues_directly =
                     constraints.is_some_and(|found| found.value.path_len_constraint == Some(0));
                 let text = format!(

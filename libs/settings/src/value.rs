@@ -147,7 +147,8 @@ impl Value for ByteSize {
     }
 
     fn write<S: Serializer>(&self, output: S) -> Result<S::Ok, S::Error> {
-        // The text with a unit has only one decimal place, so use it only if it is exact.
+        // The form with a unit, such as `1.5 GiB`, is rounded to one decimal place. Write a plain number of
+        // bytes if that would change the value.
         let text = self.to_string().replace(".0 ", " ");
         if text.parse() == Ok(*self) {
             output.serialize_str(&text)

@@ -48,8 +48,8 @@ impl Error {
     }
 }
 
-/// A signer behind a socket. Clones share at most eight connections; making one connects to nothing. A call ends within
-/// twenty seconds and one more for each MiB of content.
+/// A client of the signer process's socket. Clones share at most eight connections, which are opened on
+/// demand. A call times out after 20 s plus 1 s for each MiB of content.
 #[derive(Clone, Debug)]
 pub struct Signer(Arc<Shared>);
 
@@ -85,7 +85,7 @@ impl Signer {
         self.call(Call::Hello, Content::Bytes(&[])).await
     }
 
-    /// The certificate of a key, DER.
+    /// Returns the certificate of the named key, in DER.
     pub async fn certificate(&self, key: &str) -> Result<Vec<u8>, Error> {
         self.value(Call::Certificate { key: key.into() }, Content::Bytes(&[])).await
     }
@@ -99,17 +99,20 @@ impl Signer {
         self.value(Call::Digest { algorithm }, Content::Bytes(content)).await
     }
 
-    /// Digests the content and signs: s‖r, each big-endian, as `SignatureValue` has it.
+    /// Digests and signs the content with the named key. Returns the signature as s‖r, each big-endian, which
+    /// is the form of an XML `SignatureValue`.
     pub async fn sign_raw(&self, key: &str, content: &[u8]) -> Result<Vec<u8>, Error> {
         self.value(Call::SignRaw { key: key.into() }, Content::Bytes(content)).await
     }
 
-    /// A detached CMS signature, DER, with the certificate inside.
+    /// Signs the content with the named key. Returns a detached CMS signature in DER that includes the
+    /// signer's certificate.
     pub async fn sign_cms(&self, key: &str, content: &[u8]) -> Result<Vec<u8>, Error> {
         self.value(Call::SignCms { key: key.into() }, Content::Bytes(content)).await
     }
 
-    /// [`Self::sign_cms`] of `length` bytes that are read as they are sent.
+    /// Signs like [`Self::sign_cms`], but streams `length` bytes from `content` instead of holding them in
+    /// memory.
     pub async fn sign_cms_from(
         &self,
         key: &str,
@@ -138,7 +141,8 @@ impl Signer {
         self.call(Call::VerifyCms { signature: bounded(signature)?, at: None }, Content::Bytes(content)).await
     }
 
-    /// [`Self::verify_cms`] of `length` bytes that are read as they are sent, as of `at` (seconds since 1970) or now.
+    /// Verifies like [`Self::verify_cms`], but streams `length` bytes from `content`. The certificate is
+    /// validated as of `at` (Unix seconds), or now if that is `None`.
     pub async fn verify_cms_from(
         &self,
         mut content: impl AsyncRead + Unpin + Send,

@@ -5,11 +5,13 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-/// The version of the contract that `hello` names. Fields may be added without changing it.
+/// The protocol version, which the signer reports in its response to `hello`. Fields may be added without
+/// changing it.
 pub const VERSION: u32 = 1;
-/// The longest line of JSON either way, in bytes, with its line feed.
+/// The maximum size of a request's or response's JSON line in bytes, including its line feed.
 pub const MAX_LINE: usize = 2 << 20;
-/// The longest signature, in bytes. Long-term CMS signatures carry chains and lists.
+/// The maximum size of a signature in bytes. It is large because long-term CMS signatures include certificate
+/// chains and revocation lists.
 pub const MAX_SIGNATURE: usize = 1 << 20;
 /// The longest content, in bytes.
 pub const MAX_CONTENT: u64 = 1 << 30;
@@ -54,7 +56,7 @@ pub enum Call {
     },
 }
 
-/// The two sizes of GOST R 34.11-2012.
+/// A GOST R 34.11-2012 digest algorithm, with a 256-bit or 512-bit result.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Algorithm {
     #[serde(rename = "gost2012-256")]
@@ -85,7 +87,8 @@ pub struct Value {
     pub value: Base64,
 }
 
-/// Whose signature it is: the answer to `verify-raw` and `verify-cms`.
+/// The details of the certificate behind a valid signature. It is the response to `verify-raw` and
+/// `verify-cms`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Verified {
     /// The subject's whole name, for people to read.

@@ -48,7 +48,7 @@ pub fn of_file(kind: &str, table: &Table) -> Record {
             table.entry(key).or_insert(Value::Boolean(true));
         }
     }
-    // This key is only for readers; it is checked against the listed days.
+    // `working_days` is only a cross-check of a calendar's listed days, so it is not compared.
     table.remove("working_days");
     flat(table)
 }

@@ -52,7 +52,8 @@ pub struct Settings {
     /// Node addresses as `host:port`; at least one is required.
     pub endpoints: Vec<String>,
     pub tls: TlsFiles,
-    /// Name of the cluster; empty: not checked.
+    /// The name of the cluster that the nodes' certificates must carry. If empty, any node certified by the
+    /// CA is accepted.
     pub cluster: String,
     /// The workstation name recorded with every change; may be empty.
     pub workstation: String,
@@ -408,7 +409,7 @@ impl Client {
         }
     }
 
-    /// Follows cluster notices of one node (or of whichever answers).
+    /// Streams cluster notices from the given endpoint, or from any that responds if it is `None`.
     pub async fn watch_notices(
         &self,
         endpoint: Option<usize>,

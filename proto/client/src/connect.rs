@@ -90,7 +90,8 @@ impl std::fmt::Debug for Connector {
 }
 
 impl Connector {
-    /// `address` is host:port.
+    /// Creates a connector for `address` (`host:port`) and loads the certificate files. It does not connect
+    /// yet.
     pub fn new(address: &str, files: Arc<TlsFiles>, cluster: &str) -> Result<Self, SetupError> {
         let invalid = |expected| SetupError::Value { key: "endpoints", found: address.to_owned(), expected };
         let checked: Address = address.parse().map_err(|error: AddressError| invalid(error.expected))?;

@@ -51,11 +51,11 @@ pub struct Problem {
     pub code: Code,
     /// A human-readable message in the requested language.
     pub message: String,
-    /// Facts about the refusal.
+    /// Machine-readable details of the error, as key-value pairs from the status's `ErrorInfo`.
     pub details: BTreeMap<String, String>,
     /// Invalid fields, each with a description of what was expected.
     pub violations: Vec<(String, String)>,
-    /// How long the cluster asks to wait.
+    /// How long the cluster asks the caller to wait before retrying.
     pub retry_after: Option<Duration>,
     /// The request id; present for mutating calls.
     pub request_id: Option<Uuid>,
@@ -179,7 +179,8 @@ impl Reading {
                 Code::Aborted | Code::DeadlineExceeded | Code::Cancelled | Code::Unknown | Code::Internal,
             ) => Class::Unknown,
             (Said::ByNode, _) => Class::Refused,
-            // Answered before a handler saw the call.
+            // Without Okno's `ErrorInfo`, these codes mean that the call was rejected before a handler saw
+            // it.
             (
                 Said::Between,
                 Code::InvalidArgument

@@ -123,7 +123,7 @@ impl Client {
                         progress(received);
                         continue;
                     }
-                    // Every node was tried.
+                    // The call was not tied to one node, so its retries have already tried them all.
                     Err(error) if endpoint.is_none() => return Err(error),
                     Err(error) => error,
                 }
@@ -135,7 +135,8 @@ impl Client {
                 _ if last_progress.elapsed() > self.settings().deadline => return Err(error),
                 "UPLOAD_INCOMPLETE" => received = 0,
                 _ if error.class() == Class::Refused => return Err(error),
-                // Another node would fail in the same way, and has none of the bytes.
+                // Stay with this node. These errors affect the whole cluster, and another node has none of
+                // the uploaded bytes.
                 "FILE_NO_QUORUM" | "NO_LEADER" | "OVERLOADED" | "OUTCOME_UNKNOWN" => {}
                 _ => {
                     // Probe the same node first, in case it is only slow.
@@ -163,7 +164,7 @@ impl Client {
         Ok(FileContent { stream, file, end })
     }
 
-    /// A whole file, in memory.
+    /// Downloads a whole file into memory and returns its metadata and bytes.
     pub async fn download_file(&self, id: &str) -> Result<(FileRef, Vec<u8>), CallError> {
         let mut content =
             self.file_content(GetFileContentRequest { id: id.into(), ..Default::default() }).await?;

@@ -11,7 +11,7 @@ pub enum Of<'a> {
     Group(&'a ServiceGroup),
     /// A service that uses its prefix from the catalogue.
     Service(&'a Service),
-    /// Visitors who name no service.
+    /// A purpose of visit, for tickets of visitors who name no service.
     Purpose(VisitPurpose),
 }
 

@@ -63,7 +63,7 @@ impl Reading {
 /// The policy for choosing the endpoint that a call tries first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Route {
-    /// One endpoint after the other, staying with one while it answers.
+    /// Uses one endpoint for as long as it responds, and then moves to the next.
     Spread,
     /// Calls the last known leader, which saves a hop. Use `Client::find_leader` to find it initially.
     Leader,
@@ -195,7 +195,8 @@ fn micros(at: Duration) -> u64 {
 /// The limits of one call.
 #[derive(Debug, Clone, Copy)]
 pub struct Limits {
-    /// The moment at which the whole call is over, retries and pauses included.
+    /// The time at which the whole call ends, including retries and pauses. It is measured from the same
+    /// origin as `now`.
     pub deadline: Duration,
     /// How long one attempt may take.
     pub attempt_timeout: Duration,
@@ -247,7 +248,8 @@ pub struct Course {
     pauses: ExponentialBackoff,
     away_in_a_row: usize,
     followed_hint: bool,
-    /// Before the first attempt: it may go straight to the leader. During an attempt: it did.
+    /// Before the first attempt, true if the call may bypass the usual endpoint and go straight to the
+    /// leader. During an attempt, true if this attempt did so.
     detour: bool,
 }
 
@@ -291,7 +293,7 @@ impl Course {
         self.attempts
     }
 
-    /// Begins an attempt; `None`: the call is over, because its time or its attempts are used up.
+    /// Starts the next attempt. Returns `None` if the call has used up its time or its attempts.
     pub fn begin(&mut self, endpoints: &Endpoints, now: Duration) -> Option<Attempt> {
         let left = self.limits.deadline.saturating_sub(now);
         let mut timeout = left.min(self.limits.attempt_timeout);
@@ -358,7 +360,8 @@ impl Course {
         if pause >= self.limits.deadline.saturating_sub(now) { Next::Over } else { Next::Again(pause) }
     }
 
-    /// Records how an attempt ended; true: the call is over.
+    /// Records the result of a failed attempt. Returns true if the call must end, because no retry can change
+    /// its result.
     fn settle(&mut self, reading: Reading) -> bool {
         let evaluated = reading.is_judged();
         let Reading { class, problem, authentic, .. } = reading;
@@ -462,7 +465,7 @@ mod tests {
         assert_eq!(course.begin(&endpoints, ms(0)).expect("there is time").endpoint, 1);
         let cut = reading(Code::Unavailable, "GRPC_UNAVAILABLE", ms(0), Said::Between);
         assert!(matches!(course.failed(cut, &endpoints, ms(0)), Next::Again(pause) if !pause.is_zero()));
-        // It may have taken effect there, so this one is the second.
+        // The first attempt may have taken effect, so the retry carries attempt number 2.
         let next = course.begin(&endpoints, ms(100)).expect("there is time");
         assert_eq!((next.endpoint, next.number), (2, 2));
         endpoints.leave(2);

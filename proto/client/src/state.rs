@@ -23,14 +23,15 @@ pub struct Extras {
     pub signature: String,
 }
 
-/// A file to send, which the case's office may read.
+/// A file to attach to an outbound request. The case's office must be allowed to read it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Enclosure {
     /// The id of the file.
     pub file: String,
     pub name: String,
-    /// Id of the file with an officer's detached CMS signature over it; empty: the system signs.
+    /// The id of the file that holds an officer's detached CMS signature of this attachment. If empty, the
+    /// system signs the attachment itself.
     pub signature: String,
 }
 
@@ -95,7 +96,8 @@ impl Raw {
     }
 }
 
-/// An answer as an officer reads it, and the bytes from which it was read.
+/// An authority's answer in the form shown to an officer, together with the original envelope from which it
+/// was parsed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Answer {
@@ -109,12 +111,12 @@ pub struct Answer {
     pub more: bool,
     /// The subject of the certificate that signed the answer.
     pub signed_by: String,
-    /// It answers a test message.
+    /// True if this is the answer to a test message.
     pub test: bool,
     /// SMEV's id of the request, and that of the answer.
     pub message_id: String,
     pub answer_id: String,
-    /// The envelope that came.
+    /// The SOAP envelope as it was received.
     pub received: Raw,
     /// Our response envelope, for an inbound request. The envelope of an outbound request is the first of its
     /// exchange's `others`.
@@ -171,7 +173,8 @@ pub struct Charge {
     pub reconciled: u8,
     /// The charge was annulled, so no payment document is printed for it.
     pub annulled: bool,
-    /// Fields of `BudgetIndex`, by the names of its attributes.
+    /// The attributes of the charge's `BudgetIndex` XML element (details of a payment to the budget), by
+    /// attribute name.
     pub budget: std::collections::BTreeMap<String, String>,
 }
 

@@ -2,7 +2,8 @@
 
 use okno_proto::v1::Ticket;
 
-/// The tickets that a typed number may mean.
+/// Returns the tickets whose number matches the typed text. A number without a prefix matches tickets with
+/// any prefix.
 pub fn find<'a>(tickets: &'a [Ticket], typed: &str) -> Vec<&'a Ticket> {
     let Some((letter, number)) = parts(typed) else { return Vec::new() };
     let is = |ticket: &&Ticket| {
