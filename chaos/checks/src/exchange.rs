@@ -198,10 +198,12 @@ pub struct Counts {
     pub deepest: u64,
     /// The nested requests that were refused for exceeding a limit.
     pub impossible: u64,
-    /// The deliveries acknowledged to the leader, followed by those given back.
+    /// The number of deliveries acknowledged to the leader. `given_back` counts those whose holder's
+    /// connection ended.
     pub acknowledged: u64,
     pub given_back: u64,
-    /// The delivery timeouts, by reason. The last field counts overdue deliveries of an earlier leader.
+    /// The number of delivery timeouts for each [`LapseReason`]. `overdue_anew` counts the overdue deliveries
+    /// that an earlier leader had dispatched.
     pub unheard: u64,
     pub overdue: u64,
     pub gone: u64,
@@ -323,8 +325,9 @@ impl Exchange {
         }
     }
 
-    /// Returns this commit's verdicts from the message's holder, or an error if someone else takes the
-    /// message away. If a call has several verdicts on the message, any of them may have counted.
+    /// Checks that only its holder or a timeout ends a message's delivery. Returns the holder's verdicts on
+    /// it in this commit, any of which may have counted. The list is empty for a timeout or if the message is
+    /// not dispatched.
     fn allowed(&self, status: Option<&MsgStatus>, id: &str, cause: &Cause) -> Result<Vec<Reported>, String> {
         let Some(MsgStatus::Out { token, connector }) = status else { return Ok(Vec::new()) };
         match cause {

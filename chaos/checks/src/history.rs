@@ -33,8 +33,8 @@ pub struct History {
 pub struct Setting {
     pub services: BTreeMap<String, Service>,
     pub offices: BTreeMap<String, Office>,
-    /// The history time from which the fastest clock may have shown each local date, sorted by time. A later
-    /// date is impossible before its time, while slower clocks may show any earlier date of the list.
+    /// Pairs of a history time and the local date that the fastest clock may show from then on, sorted by
+    /// time. No node can use a date before its time, but a slower clock may still show an earlier one.
     pub days: Vec<(u64, Day)>,
     /// Upper bounds on the fastest clock, as pairs of history time and Unix milliseconds, sorted by time.
     /// Between entries the clock may run 20% fast. If empty, any time is possible.
@@ -43,7 +43,8 @@ pub struct Setting {
     /// The offices in which each client works. A client that is not listed works in all of them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub officers: BTreeMap<u32, BTreeSet<String>>,
-    /// True if the history may end before all messages between entities have been delivered.
+    /// True if a case may still be waiting, at the end of the history, for the queue's response about its
+    /// ticket ([`Link::Pending`]). Otherwise that is a violation.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub links_may_wait: bool,
     /// True if the cluster underwent a forced recovery, which may leave gaps in ticket numbers.

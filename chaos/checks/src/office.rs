@@ -55,7 +55,8 @@ struct Request {
     /// True if the first of those servers was already retired at that time.
     fenced: bool,
     answer: Option<Answer>,
-    /// The number of completed requests when this one was issued, and when it completed.
+    /// The number of requests completed so far, at two moments: when this one was issued, and when it
+    /// completed (`usize::MAX` until then). It shows whether one request finished before another began.
     span: (usize, usize),
     /// The time that the office displayed for the request's effect.
     shown_ms: Option<i64>,
@@ -129,8 +130,8 @@ impl FinalState {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
     pub runs: u64,
-    /// The requests completed by the cluster. The next fields count those completed offline, and those of
-    /// either kind that reached two deciders.
+    /// The number of requests completed by the cluster. `offline` counts those completed by an offline office
+    /// server, and `crossed` those that both, or two office servers, may have decided independently.
     pub linked: u64,
     pub offline: u64,
     pub crossed: u64,
@@ -179,7 +180,8 @@ pub struct Ledger {
     served: BTreeMap<String, usize>,
     /// The requests that a conflict task refers to, and whether each is in force nevertheless.
     tasks: BTreeMap<RequestId, bool>,
-    /// The generations that were ever retired, followed by those that are retired and not currently admitted.
+    /// The generations of office servers that were ever retired. `fenced` holds those that are retired and
+    /// not currently admitted to sync.
     retired: BTreeSet<u64>,
     fenced: BTreeSet<u64>,
     impatient: bool,
@@ -331,7 +333,8 @@ impl Ledger {
         self.clock_wrong = true;
     }
 
-    /// Records that the cluster may have stopped waiting for an unresponsive case.
+    /// Records that the cluster may have timed out waiting for a case to process a synced entry. An office
+    /// may then go back online before all its case changes have arrived.
     pub fn waits_no_longer(&mut self) {
         self.impatient = true;
     }
@@ -351,7 +354,7 @@ impl Ledger {
         }
     }
 
-    /// Records how many times the cluster has taken the office's queue back.
+    /// Records how many times the office's queue has returned to the cluster after offline work.
     pub fn reunions(&mut self, count: u64) {
         self.facts.reunions = count;
     }
@@ -472,8 +475,8 @@ impl Ledger {
         }
         for (id, receipt) in self.receipts.iter().filter(|(id, _)| self.tasks.get(id) != Some(&false)) {
             let Some(request) = self.requests.get(id) else { continue };
-            // A retired server and another decider may both have numbered the case. Which number remains
-            // depends on what was printed.
+            // Do not compare case numbers if a retired server and the cluster, or another server, may both
+            // have assigned one. Which of the two remains depends on what was printed.
             let own = || self.requests.values().filter(|other| other.entity == request.entity);
             let sides: BTreeSet<_> = own().flat_map(|other| &other.decided).collect();
             let numbered_twice = sides.iter().any(|generation| self.retired.contains(generation))
@@ -520,8 +523,9 @@ impl Ledger {
         }
         let unowned: Vec<_> =
             held.tickets.iter().filter(|held| !given.contains(held.mark.as_str())).collect();
-        // If the office also answered a request, the cluster's ticket for it remains when the office's is not
-        // in force or is of another day.
+        // A stored ticket that no visitor holds needs a request that explains it. One decided both offline
+        // and by the cluster does, if the office's ticket is not in force or is of another day, because the
+        // cluster's own ticket then remains.
         let unknown = |(id, request): &(&RequestId, &Request)| {
             let other_day = unowned.iter().any(|held| !request.mark.starts_with(&held.day));
             let stays = request.crossed() && (other_day || self.tasks.get(id) == Some(&false));

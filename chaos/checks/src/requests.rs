@@ -124,9 +124,9 @@ impl<'a> Requests<'a> {
         let mut done: Option<&'a Outcome> = None;
         let mut open: Option<Effect<'a>> = None;
         let mut first_success: Option<Effect<'a>> = None;
-        // The start of the first call refused for each reason. The cluster remembers refusals of attempts
-        // after the first, and nodes retry by themselves, so the same refusal may recur even after the entity
-        // has changed.
+        // For each refusal reason, the start time of the first call refused with it. The cluster stores the
+        // refusal of a retried attempt, and nodes retry by themselves, so a later call may get the same
+        // refusal even after the entity has changed.
         let mut refused: BTreeMap<&str, u64> = BTreeMap::new();
         for call in calls.iter().copied() {
             if call.call != calls[0].call || call.entity != calls[0].entity {

@@ -55,9 +55,9 @@ mod planted {
     /// The mutants that a power cut on real disks must also expose, each with the drill that does so.
     const ON_DISK: &[(Mutant, &str)] =
         &[(Mutant::SkipLogFsync, "power-loss"), (Mutant::SkipFileFsync, "files-power-loss")];
-    /// Returns the run configuration most likely to expose a mutant. For example, fencing is a second line of
-    /// defence behind lanes and joins, so few runs reach it. It is reached most often by longer runs that
-    /// quarantine and release entities between their calls.
+    /// Returns the run configuration most likely to expose a mutant. For example, few runs reach the fencing
+    /// of commits, because the runtime usually stops an outdated commit earlier. Longer runs that quarantine
+    /// and release entities between their calls reach it most often.
     fn config(mutant: Mutant, seed: u64) -> Config {
         let office = Some(mutant >= Mutant::AnswerBeforeCopy);
         let mut config = Config { mutant: Some(mutant), office, ..Config::new(seed) };

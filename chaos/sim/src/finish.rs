@@ -20,7 +20,8 @@ pub const SETTLE_US: u64 = 120_000_000;
 const ATTENDED_US: u64 = 30_000_000;
 /// The final clock jump, long enough for all postponed visitors to be due and all grace periods to expire.
 const LATER_MS: i64 = (places::PUT_OFF_MINUTES_MAX as i64 + 3) * 60_000;
-/// A margin added to the latest timestamp. It exceeds a channel's pacing, retry and circuit breaker delays.
+/// How far beyond the latest applied timestamp the clocks are advanced when they catch up with it. It exceeds
+/// a channel's pacing, retry and circuit breaker delays.
 const PAUSES_MS: i64 = 5_000;
 /// The allowed lag of replicated time behind the clocks, which is up to a minute in an idle cluster.
 const LAG_MS: i64 = 62_000;

@@ -177,8 +177,8 @@ impl Monitor {
         }
     }
 
-    /// Checks a slice that a node applied against the other nodes. `chain` is the node's chain hash at the
-    /// end of the slice.
+    /// Checks that a node applied a slice of log entries with the same outcomes as the other nodes. `chain`
+    /// is the node's chain hash at the end of the slice.
     pub fn applied(&mut self, node: usize, entries: &[LogEntry], slice: &AppliedSlice, chain: [u8; 32]) {
         for (entry, applied) in entries.iter().zip(&slice.entries) {
             let Some(offset) = applied.index.checked_sub(self.base + 1) else { continue };

@@ -160,8 +160,8 @@ impl fmt::Debug for Packet {
 pub struct Arrival {
     pub from: Endpoint,
     pub to: Endpoint,
-    /// The epoch of the connection that carries the packet. With `None`, the packet survives connection
-    /// resets.
+    /// The number of resets that the packet's connection had undergone when it was sent. A later reset drops
+    /// the packet. With `None`, the packet survives resets.
     epoch: Option<u32>,
     pub packet: Packet,
 }

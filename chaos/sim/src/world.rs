@@ -55,7 +55,8 @@ pub struct World {
     boots: u32,
     buffered: usize,
     starts: Vec<u32>,
-    /// The request id of each (client, attempt) of the clients that are checked during the run.
+    /// The request id of each command attempt, by (client, attempt), used to pass its response to the hall
+    /// and channel checkers. The officers' attempts are not included.
     requests: BTreeMap<(usize, AttemptId), Uuid>,
 }
 

@@ -10,8 +10,8 @@ use super::{Exchange, Token};
 use crate::invariants::Invariant;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The fraction of a timeout that must really elapse, since a clock may run 20% fast. The slack below allows
-/// for millisecond rounding.
+/// The fraction (numerator, denominator) of a timeout that must really elapse, since a clock may run 20%
+/// fast. `SLACK_US` allows for rounding to milliseconds.
 const FAST: (u64, u64) = (5, 6);
 const SLACK_US: u64 = 5_000;
 
@@ -118,8 +118,8 @@ impl Exchange {
         }
     }
 
-    /// Records that the leader of this term heard a progress report, which other nodes may have applied
-    /// earlier. A report implies an acknowledgement, so a later one changes nothing.
+    /// Records that the leader of this term heard a progress report on a delivery, which other nodes may have
+    /// applied earlier. If the delivery was not acknowledged yet, the report counts as its acknowledgement.
     pub fn reported(&mut self, term: u64, id: &str, token: Token) {
         let now_us = self.clocks.now_us;
         if let Some(delivery) = self.clocks.out.get_mut(&(id.to_owned(), token)) {

@@ -25,7 +25,7 @@ pub struct State<'a> {
     documents_last: u32,
     steps_last: u32,
     requests_last: u32,
-    /// A bit set of the unanswered interagency requests.
+    /// The unanswered interagency requests as a bit set, in which request number `n` is bit `n - 1`.
     open: u64,
     /// The stage in which the case resumes after a suspension.
     before: Stage,

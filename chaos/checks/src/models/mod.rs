@@ -17,7 +17,8 @@ pub struct Op<'a> {
     pub call: &'a Call,
     /// The observed outcome, or `None` if it is unknown.
     pub seen: Option<&'a Outcome>,
-    /// The latest date that may have been in use when the call was decided, followed by the latest such time.
+    /// The latest local date that a node may have used when it decided the call. `latest_ms` is the latest
+    /// such timestamp, in Unix milliseconds.
     pub latest_day: Day,
     pub latest_ms: i64,
 }

@@ -26,7 +26,8 @@ mod status;
 
 /// The maximum number of tickets per prefix and day.
 const NUMBERS_MAX: u16 = 999;
-/// The numbers after which a prefix may continue: 0 normally, and the others after a forced recovery.
+/// The ticket numbers up to which a prefix's numbering may have been skipped: 0 (no gap) normally, and any of
+/// them after a forced recovery.
 const GAPS: &[u16] = &[0, 500, 625, 750, 875];
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -216,7 +217,7 @@ impl<'a> QueueModel<'a> {
         }
     }
 
-    /// Returns the possible results of a call from a free and open window.
+    /// Returns the possible results of a free and open window calling its next visitor.
     fn call_next(
         &self,
         state: &State<'a>,
@@ -260,8 +261,8 @@ impl<'a> QueueModel<'a> {
         all
     }
 
-    /// Returns the refusal that a call from this window may get on this day, and whether the call may
-    /// succeed.
+    /// Returns the refusal that this window may get when it calls a visitor on this day, and whether it may
+    /// succeed. Both are possible if its break may have ended by `latest_ms`.
     fn ready(state: &State<'_>, window: &str, day: Day, latest_ms: i64) -> (Option<&'static str>, bool) {
         if state.held_by(window, day) {
             return (Some("WINDOW_BUSY"), false);
@@ -273,7 +274,8 @@ impl<'a> QueueModel<'a> {
         }
     }
 
-    /// Returns the possible results of a call from a known window, over all possible days.
+    /// Returns the possible results of an existing window calling a visitor, over all days on which `op` may
+    /// have run. `then` gives the results for a day on which the window may be free to call.
     fn calls(
         &self,
         state: &State<'a>,

@@ -28,7 +28,8 @@ pub const DISK_NEARLY_FULL: Drill = Drill {
 /// The free space thresholds, in percent of a volume. They are far apart so that the node's own writes do not
 /// cross them.
 const LEVELS: [(&str, f64); 3] = [("warn", 45.0), ("stop_new", 35.0), ("stop", 12.0)];
-/// Each disk level, with the percentage of free space to leave in order to reach it.
+/// Pairs of a disk level in the node's metrics (1 to 3, one per threshold in `LEVELS`) and the percentage of
+/// free space to leave in order to reach it.
 const LEFT: [(u64, u64); 3] = [(1, 40), (2, 25), (3, 5)];
 const LEVEL_WITHIN: Duration = Duration::from_secs(10);
 

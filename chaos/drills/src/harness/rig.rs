@@ -243,8 +243,8 @@ fn settings(cluster: &Cluster, http: SocketAddr, ftp: SocketAddr) -> toml::Table
         [&cluster.file.authorities["clients"].certificate, &pair.certificate, &pair.key, &modules()]
             .map(|path| path_value(path));
     let name = &cluster.file.cluster;
-    // The bad certificates are also listed as SMEV's, so only their chain, dates or revocation can cause
-    // their rejection.
+    // List the foreign, expired and revoked certificates as SMEV's too, so that only their chain, dates or
+    // revocation can cause their rejection.
     let text = format!(
         r#"format = 1
 [okno]

@@ -11,8 +11,9 @@ use serde_json::json;
 pub const UIN: &str = "18810000000000000001";
 const PURPOSE: &str = "Учебная пошлина за регистрацию права";
 
-/// The emulator's kinds of false response: the name, the reason it must be parked with, and the `accepted`
-/// flag of its Ack. The genuine response may still follow each.
+/// The emulator's kinds of false response: the name, the reason code with which Okno must park it, and the
+/// `accepted` flag that Okno's acknowledgement (SMEV's Ack) must have. The genuine response may still follow
+/// each.
 pub const LIES: [(&str, &str, bool); 12] = [
     ("changed-body", "ANSWER_SIGNATURE", false),
     ("foreign-certificate", "ANSWER_SIGNATURE", false),

@@ -4,7 +4,8 @@
 use super::{Population, exchange::Exchange, hall::Hall, random::Random};
 use crate::port::{Action, Clients, Event, NodeId};
 
-/// Random stream numbers, far from the officers' streams, which start at 0.
+/// The numbers of the seed's independent random streams: `DRAW` decides which clients a run has, and each of
+/// the others drives one group. They are far from the officers' streams, which start at 0.
 const DRAW: u64 = 1 << 40;
 const HALL: u64 = 2 << 40;
 const EXCHANGE: u64 = 3 << 40;

@@ -51,7 +51,8 @@ const TAKE_MAX: u64 = 4;
 const NESTED_EXPIRY_MS: (u64, u64) = (200, 3_000);
 /// One more than the number of nested requests that a message may make.
 const TOO_MANY: u64 = 9;
-/// A random draw (out of 100) that selects a failure verdict.
+/// A value, out of `0..100`, for which a connector's random choice of verdict is a failure. It is forced
+/// while the external system is down.
 const FAIL_DRAW: u64 = 70;
 /// A channel that does not exist.
 const NO_CHANNEL: &str = "nowhere";
@@ -498,8 +499,8 @@ impl Exchange {
             key => format!("key-{key}"),
         };
         let span = u32::try_from(random.within(NESTED_EXPIRY_MS.0, NESTED_EXPIRY_MS.1)).unwrap_or(1);
-        // A request without a key waits only for a connector, so it may omit the expiry (which defaults to a
-        // day).
+        // A request without an ordering key never queues behind a waiting message, so it cannot deadlock and
+        // may omit the expiry (which defaults to a day).
         let expires_ms = (!key.is_empty() || random.percent(70)).then_some(span);
         NewSubRequest {
             channel: channel.into(),

@@ -34,7 +34,8 @@ use std::collections::{BTreeMap, VecDeque};
 use uuid::Uuid;
 use workload::{Knowledge, NextCall, Workload};
 
-/// The number of requests per list that a client remembers for resending.
+/// The maximum number of settled requests, and of requests with an unknown outcome, that a client remembers
+/// for resending.
 const REMEMBERED_MAX: usize = 24;
 /// The maximum deadline of an impatient call, which is abandoned almost at once.
 const IMPATIENCE_US: u64 = 8_000;

@@ -208,7 +208,8 @@ impl Machine {
         let term = process.log.term(last).ok().flatten().unwrap_or(0);
         // An unchanged record is not written, and the tear must not hit a later write.
         if steps::record_synced(&mut process.identity, (term, last)).is_ok() {
-            // This is harmless even if fully written, because the synced watermark may always be lower.
+            // The write to tear resets the synced log position in `identity`. That is harmless even if it
+            // completes, because the position is only a lower bound.
             if last > 0 {
                 let torn = process.identity.update(|r| (r.synced_term, r.synced_index) = (0, 0));
                 debug_assert!(torn.is_err(), "the power went");

@@ -464,7 +464,7 @@ impl Process {
         self.leave(w);
     }
 
-    /// Has the raft thread persist the pins once they are complete.
+    /// Has the raft thread persist the pins (the incarnation that each member must have) once all are known.
     pub(super) fn check_pins(&mut self, w: &mut Core) {
         if !self.members.pinned()
             && let Some(pins) = self.members.pins()

@@ -36,7 +36,8 @@ pub struct Pending {
     pub request: CommandRequest,
     pub leaves: Trace,
     made_ms: i64,
-    /// The time since which the caller has been waiting only because of the link.
+    /// The virtual time at which the caller's current wait began. It is reset whenever the wait is not due to
+    /// a link failure, so that only such waits count against the failover limit.
     waits_us: u64,
     stage: Stage,
 }

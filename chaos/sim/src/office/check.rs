@@ -38,7 +38,8 @@ use okno_storage::{
 use serde::de::DeserializeOwned;
 use std::collections::BTreeSet;
 
-/// Markers for events that happen only once per case.
+/// The marks by which the office checker identifies a case's opening and its acceptance. They can be
+/// constants because each happens only once per case.
 pub const OPENED: &str = "opened";
 pub const ACCEPTED: &str = "accepted";
 
@@ -324,7 +325,7 @@ fn difference(cluster: &StateView, replica: &StateView) -> Result<Option<String>
     Ok((listed != rows(replica)?).then(|| "the copy lists its cases otherwise than the cluster".to_owned()))
 }
 
-/// Returns whether a replica may contain this entity, and whether it must.
+/// Returns two flags: whether the office's replica may contain this entity, and whether it must.
 fn share(this: &EntityRef, root: Option<&Record>) -> (bool, bool) {
     let Some(root) = root else { return (false, false) };
     match this.kind {

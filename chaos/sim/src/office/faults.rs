@@ -50,7 +50,8 @@ impl World {
         self.with_office(|world, office| office.inject(world, kind, r))?
     }
 
-    /// Ends the office faults. People start no new calls, and stolen servers are switched off.
+    /// Ends the office faults. People start no new calls, and servers started from a cloned disk are switched
+    /// off.
     pub fn heal_office(&mut self) {
         let Some(office) = &mut self.office else { return };
         (office.healed, office.people.admit_us) = (true, 0);

@@ -30,8 +30,8 @@ use std::collections::BTreeMap;
 pub const COMMAND_WITHIN_MS: u64 = 2_500;
 /// The time after which a node abandons any request, in microseconds.
 const JOB_US: u64 = 6_000_000;
-/// How long a successful ReadIndex lets a node respond without another one. This and the leader's lease check
-/// interval below match production.
+/// How long after a successful ReadIndex request a node may answer the office's current server without making
+/// another one. This and the interval of the leader's lease check below match production.
 const CONFIRMED_US: u64 = 1_000_000;
 const LEASE_CHECK_US: u64 = 500_000;
 /// The latency within the cluster's own network.
@@ -42,7 +42,8 @@ const NARROW_US: u64 = 31;
 #[derive(Debug)]
 pub enum Up {
     Sync(Bytes),
-    /// A call, with the pass (credentials) of the office server that forwards it, if any.
+    /// A user's command, such as opening a case, with the pass (credentials) of the office server that
+    /// forwards it. The pass is `None` if the user calls the cluster directly.
     Call(Option<Pass>, Box<CommandRequest>),
 }
 
@@ -58,8 +59,8 @@ pub enum Down {
 pub struct OfficeLink {
     delay_us: (u64, u64),
     byte_us: u64,
-    /// The time until which the link is cut towards the cluster. The next fields give the same for the
-    /// opposite direction, and the start of the outage.
+    /// The virtual time until which traffic towards the cluster is dropped. `down_cut_us` is the same for
+    /// traffic towards the office, and `cut_since_us` is the start of the outage.
     pub up_cut_us: u64,
     pub down_cut_us: u64,
     pub cut_since_us: u64,
@@ -98,22 +99,26 @@ enum Stage {
     Reading,
     /// Waiting for the node to apply this index.
     Applying(u64),
-    /// A pull found nothing new at this index, and waits for changes until this time.
+    /// A pull (a request for the cluster's changes) found nothing new. It is held until the node applies an
+    /// index above the first value, or until the virtual time in the second, in microseconds.
     Holding(u64, u64),
 }
 
 /// A request that a node is processing for an office server or a direct caller.
 #[derive(Debug)]
 pub struct Job {
-    /// The office server, if any, and the tag by which the sender matches the response.
+    /// The index of the sending office server (`None` if a user calls the cluster directly), and the tag by
+    /// which the sender matches the response.
     from: (Option<usize>, u64),
     node: usize,
     boot: u32,
     since_us: u64,
-    /// The sync request, or `None` for a call.
+    /// The office server's sync request that this job answers. It is `None` if the job runs a user's command
+    /// ([`Up::Call`]), whose result is sent back as it is.
     sync_request: Option<SyncRequest>,
     stage: Stage,
-    /// True once a ReadIndex request has succeeded for this job.
+    /// True once a ReadIndex request has succeeded for this job, which proves that the node's state is recent
+    /// enough to answer from.
     current: bool,
 }
 
@@ -274,7 +279,8 @@ impl OfficeSim {
         }
     }
 
-    /// Advances the nodes' jobs.
+    /// Advances the requests that nodes are processing: takes in the results of their commands and ReadIndex
+    /// requests, drops those that expired or lost their process, and answers those that are ready.
     pub(super) fn work(&mut self, world: &mut World) {
         for (tag, outcome) in std::mem::take(&mut world.w.office_results) {
             let Some(mut job) = self.jobs.remove(&tag) else { continue };

@@ -30,7 +30,8 @@ pub const STEPS_FACTOR: u64 = 3;
 const SHARE: f64 = 1.0 / 16.0;
 /// The tick interval of the office program.
 const TICK_US: u64 = 100_000;
-/// Random stream numbers.
+/// The numbers of the seed's random streams: `DRAW` decides whether a run has an office, and `OWN` drives the
+/// office simulation.
 const DRAW: u64 = 1 << 17;
 const OWN: u64 = DRAW + 1;
 
@@ -80,7 +81,8 @@ pub enum TaggedResult {
 /// The state of the office simulation: its servers, its people, and the nodes' work for it.
 pub struct OfficeSim {
     rng: ChaCha8Rng,
-    /// Every office server created so far. The last one that is not stolen is the current one.
+    /// Every office server created so far. The current one is the last that was not started from a cloned
+    /// disk.
     servers: Vec<server::OfficeServer>,
     people: people::People,
     /// The requests that nodes are processing, by their tag on the node.

@@ -71,7 +71,8 @@ pub struct People {
     markers: u64,
 }
 
-/// A planned call: its target, its command, the kind of trace it leaves, and the marker that identifies it.
+/// A planned call: its target, its command, the kind of effect it has, and the unique mark by which the
+/// office checker finds that effect.
 struct PlannedCall(EntityRef, AnyCommand, Trace, String);
 
 impl People {
@@ -382,7 +383,8 @@ impl OfficeSim {
         }
         match (&request.command, reply) {
             (AnyCommand::Outpost(office_sync::Command::Invite { code, .. }), _) => {
-                // A server that has not joined yet never will, and stolen servers are switched off.
+                // Switch off the servers that have not joined yet, since they never will, and those started
+                // from a cloned disk.
                 let gone = |server: &&mut OfficeServer| server.stolen || server.invitation.is_some();
                 self.servers.iter_mut().filter(gone).for_each(OfficeServer::switch_off);
                 self.servers.push(OfficeServer::invited(*code, &mut self.rng));

@@ -92,8 +92,8 @@ impl Disk {
 pub struct OfficeServer {
     disk: Arc<Disk>,
     pub pass: Pass,
-    /// True if the cluster has confirmed the start recorded in `pass`, so that the next start increments the
-    /// counter.
+    /// True once the cluster has accepted `pass` since the program last started. Only then does the next
+    /// start increment `pass.starts`.
     confirmed: bool,
     /// The invitation code, until it has been claimed.
     pub invitation: Option<[u8; 32]>,
@@ -101,7 +101,7 @@ pub struct OfficeServer {
     /// The time at which the program started or will start. It is `u64::MAX` once the server is permanently
     /// off.
     pub start_us: u64,
-    /// The error of the server's clock.
+    /// The offset of the server's wall clock from true time.
     pub offset_ms: i64,
     pub link: OfficeLink,
     /// The node that the server currently sends requests to.
