@@ -294,12 +294,14 @@ mod tests {
             }
         }
         let mut found = BTreeSet::new();
-        for file in files {
-            let text = std::fs::read_to_string(&file).expect("read");
+        // Conversions quote the names of protobuf enum values, which are no reason codes.
+        for file in files.iter().filter(|file| !file.ends_with("convert.rs")) {
+            let text = std::fs::read_to_string(file).expect("read");
             let text = text.split("#[cfg(test)]\nmod ").next().unwrap_or_default();
             for quoted in text.split('"').skip(1).step_by(2) {
                 let form_ok = quoted.bytes().all(|byte| byte.is_ascii_uppercase() || byte == b'_');
-                if form_ok && quoted.len() > 4 && !["CARGO_PKG_VERSION", "OKTMO"].contains(&quoted) {
+                if form_ok && quoted.len() > 4 && !["CARGO_PKG_VERSION", "OKTMO", "OUT_DIR"].contains(&quoted)
+                {
                     found.insert(quoted.to_owned());
                 }
             }

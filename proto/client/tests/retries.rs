@@ -71,9 +71,9 @@ async fn not_applied_and_unknown_are_retried_with_the_same_id() {
 async fn not_applied_to_the_end_is_not_applied() {
     let pki = Pki::new();
     // Two attempts within the deadline and none at its end, where one could be cut off and leave the outcome unknown.
-    let script = (0..500).map(|_| Step::Fail(later("NO_LEADER", Duration::from_secs(3)))).collect();
+    let script = (0..500).map(|_| Step::Fail(later("NO_LEADER", Duration::from_secs(2)))).collect();
     let node = Node::start(&pki, 1, 1, script).await;
-    let client = client_with(&pki, &[&node.address], |s| s.deadline = Duration::from_millis(5_700));
+    let client = client_with(&pki, &[&node.address], |s| s.deadline = Duration::from_millis(3_900));
     let error = assert_class(client.call(write()).await, Class::NotApplied, "NO_LEADER");
     assert_eq!(error.problem().attempts, 2);
     assert_attempts(&[&node], &[1, 1]);
@@ -281,7 +281,7 @@ async fn a_node_that_closed_itself_is_left_at_once() {
     let script = || (0..50).map(|_| Step::Fail(later("NODE_NOT_READY", patience))).collect();
     let nodes = [Node::start(&pki, 1, 1, script()).await, Node::start(&pki, 2, 2, script()).await];
     let client = client_with(&pki, &[&nodes[0].address, &nodes[1].address], |s| {
-        s.deadline = Duration::from_secs(4);
+        s.deadline = Duration::from_millis(1_900);
     });
     let error = assert_class(client.call(write()).await, Class::NotApplied, "NODE_NOT_READY");
     assert_eq!(error.problem().attempts, 2);

@@ -150,7 +150,7 @@ pub fn section(l: Language, case: &v1::Case, listing: &v1::ListCaseNoticesRespon
     let choice = listing.choice.clone().unwrap_or_default();
     html! {
         @if !listing.ways.is_empty() || listing.choice.is_some() {
-            section #listing.panel {
+            section #told.panel {
                 h2 { (l.t("Уведомления заявителю", "Notices to the applicant")) }
                 p.chosen {
                     @if listing.choice.is_none() { (l.t("Заявитель не выбрал уведомления: ничего не отправляется.", "The applicant has not chosen: nothing is sent.")) }
