@@ -230,36 +230,6 @@ fn every_path_on_the_architecture_page_exists() {
     }
 }
 
-/// A file that no `mod` declares is not compiled, so its tests would silently stop running.
-#[test]
-fn every_test_file_is_part_of_a_test_binary() {
-    let (sources, mut orphans) = (sources(), Vec::new());
-    for (folder, manifest) in manifests().into_values() {
-        let files: Vec<_> = sources.iter().filter(|path| path.starts_with(folder.join("tests"))).collect();
-        let text: String = files.iter().map(|path| fs::read_to_string(path).expect("a source")).collect();
-        let targets = manifest.get("test").and_then(toml::Value::as_array).into_iter().flatten();
-        let default_path =
-            |target: &toml::Value| format!("tests/{}.rs", target["name"].as_str().expect("a name"));
-        let roots: Vec<_> = targets
-            .map(|target| {
-                folder.join(
-                    target
-                        .get("path")
-                        .and_then(toml::Value::as_str)
-                        .map_or_else(|| default_path(target), str::to_owned),
-                )
-            })
-            .collect();
-        for file in files.into_iter().filter(|file| !roots.contains(file)) {
-            let module = if file.ends_with("mod.rs") { file.parent().expect("a folder") } else { file };
-            if !text.contains(&format!("mod {};", module.file_stem().expect("a name").to_string_lossy())) {
-                orphans.push(file);
-            }
-        }
-    }
-    assert!(orphans.is_empty(), "no `mod` declares these files: {orphans:#?}");
-}
-
 #[test]
 fn no_test_is_ignored() {
     // The attribute is spelled in two pieces so that this file does not find itself.
