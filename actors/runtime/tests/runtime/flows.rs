@@ -88,8 +88,11 @@ async fn a_targets_refusal_answers_the_source() {
         matches!(link.answer, LinkAnswer::Refused { .. }).then_some(())
     })
     .await;
-    let left = world.log.reader.view().outbox(None, 10).expect("readable");
-    assert_eq!(left, []);
+    // The commit that records the refusal sends another message to the queue, which is delivered afterwards.
+    eventually("all messages are delivered", || {
+        world.log.reader.view().outbox(None, 10).expect("readable").is_empty().then_some(())
+    })
+    .await;
     world.stop().await;
 }
 
