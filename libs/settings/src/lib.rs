@@ -93,7 +93,7 @@ pub fn sentence(lines: &[&str]) -> String {
 /// meanings.
 ///
 /// ```
-/// use okno_settings::{Value, Wrong, at_least, between, section};
+/// use okno_settings::{Value, InvalidSetting, at_least, between, section};
 /// use std::time::Duration;
 ///
 /// section! {
@@ -110,16 +110,16 @@ pub fn sentence(lines: &[&str]) -> String {
 /// }
 ///
 /// /// What the bounds of single settings cannot say.
-/// fn not_too_much(tea: &Tea) -> Result<(), Wrong> {
+/// fn not_too_much(tea: &Tea) -> Result<(), InvalidSetting> {
 ///     if tea.sugar > 2 && tea.lemon > 2 {
-///         return Err(Wrong::new("lemon", "expected at most 2 with so much sugar"));
+///         return Err(InvalidSetting::new("lemon", "expected at most 2 with so much sugar"));
 ///     }
 ///     Ok(())
 /// }
 ///
 /// assert_eq!(Tea::default().lemon, 1);
 /// let short = Tea { draws: Duration::from_secs(1), ..Tea::default() };
-/// assert_eq!(short.check().unwrap_err(), Wrong::new("draws", "expected 1m to 10m"));
+/// assert_eq!(short.check().unwrap_err(), InvalidSetting::new("draws", "expected 1m to 10m"));
 /// let sweet = Tea { sugar: 3, lemon: 3, ..Tea::default() };
 /// assert_eq!(sweet.check().unwrap_err().key, "lemon");
 /// assert_eq!(Tea::default().rows()[1].unit, "spoons");
