@@ -88,7 +88,7 @@ async fn a_targets_refusal_answers_the_source() {
         matches!(link.answer, LinkAnswer::Refused { .. }).then_some(())
     })
     .await;
-    // The commit that records the refusal sends another message to the queue, which is delivered afterwards.
+    // The case's other messages to the queue may still be in the outbox.
     eventually("all messages are delivered", || {
         world.log.reader.view().outbox(None, 10).expect("readable").is_empty().then_some(())
     })
