@@ -156,7 +156,8 @@ async fn a_visitor_is_served_from_the_ticket_to_the_archive() {
         let request =
             proto::GetCaseHistoryRequest { read: None, case_id: case.clone(), page_size: 4, page_token };
         let page = officer.call(request).await.unwrap();
-        assert!(page.events.len() <= 4);
+        // The page size counts commits. Timing decides whether two of the case's events share a commit.
+        assert!(page.events.chunk_by(|one, next| one.index == next.index).count() <= 4);
         events.extend(page.events);
         page_token = page.next_page_token;
         if page_token.is_empty() {
