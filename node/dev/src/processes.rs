@@ -161,7 +161,7 @@ fn terminate(pid: u32) {
 mod tests {
     use super::*;
 
-    /// Creates a shell script that stands in for `okno serve`. A separate process writes the file. Otherwise
+    /// Creates a shell script that replaces `okno serve`. A separate process writes the file. Otherwise
     /// a child forked by a concurrent test could inherit it open for writing, and running it would fail with
     /// "text file busy".
     fn script(directory: &Path, body: &str) -> PathBuf {

@@ -203,7 +203,7 @@ rows! { Command {
     Self::PutOffice(_) => completes(&["/okno.v1.DirectoryService/PutOffice"], ADMINS),
     // Needed to move a group away from a failed window, or to replace a workstation.
     Self::PutWindow(_) => completes(&["/okno.v1.DirectoryService/PutWindow"], ADMINS),
-    // Needed when an officer stands in for one who is ill.
+    // Needed when an officer replaces one who is ill.
     Self::PutPerson(_) => completes(&["/okno.v1.DirectoryService/PutPerson"], ADMINS),
     // A removal ends work and takes no more space.
     Self::RemoveOffice { .. } => completes(&["/okno.v1.DirectoryService/RemoveOffice"], ADMINS),

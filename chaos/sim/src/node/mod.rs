@@ -1,6 +1,6 @@
 //! A simulated host and the node that runs on it. The host, with its disk and clocks, outlives the process. A
 //! running process is a [`Process`]: production stores and pure state machines, driven by virtual threads. Each
-//! submodule stands in for one of the production shells (threads, actors or tasks) around those state
+//! submodule replaces one of the production shells (threads, actors or tasks) around those state
 //! machines.
 
 mod apply;

@@ -2,7 +2,7 @@
 //!
 //! Visitors arrive at a constant rate regardless of how earlier ones fare (an open loop), so an undersized
 //! cluster shows up as growing delay. Each visitor takes a ticket, is called and is served. Some also open a
-//! case, which runs through its whole life cycle at once; this stands in for the later steps of older cases
+//! case, which runs through its whole life cycle at once; this represents the later steps of older cases
 //! that a real day contains.
 
 use super::{LATENCY_MAX_US, document, milliseconds, rounded};

@@ -1,4 +1,4 @@
-//! The call centre on three real nodes (R-I13): `okno-phone` with its shipped files. The test stands in for Asterisk: it posts
+//! The call centre on three real nodes (R-I13): `okno-phone` with its shipped files. The test acts as Asterisk: it posts
 //! what the dial plan posts, and does with call files what `pbx_spool.c` does.
 
 use okno_client::{PATHS, v1 as proto};
