@@ -9,7 +9,8 @@ deb="$1"
 cp "$deb" "$root/tmp/okno.deb"
 inside dpkg -s libstdc++6 >/dev/null 2>&1 || inside apt-get install -y -qq --no-install-recommends libstdc++6 >/dev/null
 inside dpkg -s adduser >/dev/null 2>&1 || inside apt-get install -y -qq --no-install-recommends adduser >/dev/null
-inside dpkg -s poppler-utils fonts-dejavu-core >/dev/null 2>&1 || inside apt-get install -y -qq --no-install-recommends poppler-utils fonts-dejavu-core >/dev/null
+set -- poppler-utils qpdf libvips-tools libtiff-tools netpbm fonts-dejavu-core
+inside dpkg -s "$@" >/dev/null 2>&1 || inside apt-get install -y -qq --no-install-recommends "$@" >/dev/null
 inside dpkg -i /tmp/okno.deb
 
 inside getent passwd okno | grep -q ':/var/lib/okno:' || fail "no service user"

@@ -18,7 +18,8 @@ inside dpkg-query -W -f '${Conffiles}\n' okno-office | grep -q $settings || fail
 for file in /usr/share/man/man1/okno-office.1.gz /usr/share/man/man1/okno-office-join.1.gz \
     /usr/share/bash-completion/completions/okno-office /usr/share/zsh/vendor-completions/_okno-office \
     /usr/share/fish/vendor_completions.d/okno-office.fish /usr/share/doc/okno-office/office.md \
-    /usr/share/doc/okno-office/clerk-alone.md /usr/share/doc/okno-office/pictures/alone.png /usr/bin/pdftoppm; do
+    /usr/share/doc/okno-office/clerk-alone.md /usr/share/doc/okno-office/pictures/alone.png /usr/bin/pdftoppm \
+    /usr/bin/qpdf /usr/bin/vips /usr/bin/tiff2rgba /usr/bin/bmptopnm; do
     [ -e "$root$file" ] || fail "$file is missing"
 done
 python3 "$(dirname "$0")/manuals.py" check "$root/usr/share/doc/okno-office" || fail "the manuals have dead links"

@@ -35,6 +35,7 @@ SHIPPED = {
     "ops/former-catalogue/README.md": "project/former-catalogue.md",
     "ops/grafana": "grafana",
     "ops/prometheus/rules.yml": "prometheus/rules.yml",
+    "ops/proxies": "proxies",
     "proto/examples": "proto/examples",
     "proto/okno/v1": "proto/okno/v1",
 }

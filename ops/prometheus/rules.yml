@@ -128,6 +128,26 @@ groups:
           description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
           runbook_url: file:///usr/share/doc/okno/runbooks/files.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/files.md
+      - alert: OknoBucketFails
+        expr: 'okno_alarm{kind="BUCKET_FAILS"} == 1'
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: A node cannot use the bucket of old files
+          summary_ru: Узел не может работать с объектным хранилищем старых файлов
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/bucket.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/bucket.md
+      - alert: OknoBucketDamaged
+        expr: 'okno_alarm{kind="BUCKET_DAMAGED"} == 1'
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Files are missing or damaged in the bucket
+          summary_ru: В объектном хранилище пропали или повреждены файлы
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/bucket.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/bucket.md
       - alert: OknoFilesLacking
         expr: 'okno_alarm{kind="FILES_LACKING"} == 1'
         labels: {severity: warning}
@@ -263,6 +283,36 @@ groups:
           description: '{{ $labels.instance }} refuses reads of personal data, because they cannot be recorded.'
           runbook_url: file:///usr/share/doc/okno/runbooks/security-log.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/security-log.md
+      - alert: OknoErasureLedger
+        expr: 'okno_alarm{kind=~"ERASURE_LEDGER_BEHIND|ERASURES_PENDING"} == 1'
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Erasures are not recorded with the backups, or a restored node has not repeated them
+          summary_ru: Уничтожение данных не записано в хранилище копий или не повторено после восстановления
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/erasure-ledger.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/erasure-ledger.md
+      - alert: OknoDataUnencrypted
+        expr: 'okno_alarm{kind="DATA_UNENCRYPTED"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Data or backups are not encrypted
+          summary_ru: Данные или резервные копии не зашифрованы
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/unencrypted.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/unencrypted.md
+      - alert: OknoCheckpointsFail
+        expr: 'okno_alarm{kind="CHECKPOINTS_FAIL"} == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Checkpoints of the journal are not signed
+          summary_ru: Контрольные точки журнала не подписываются
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/checkpoints.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/checkpoints.md
       - alert: OknoSiemBehind
         expr: 'okno_alarm{kind="SIEM_BEHIND"} == 1'
         for: 5m

@@ -1212,6 +1212,24 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 15m
         exp_samples: []
+  - name: the bucket fails and has lost files
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x200'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x200'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '1x200'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n1"}', values: '3600x200'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="BUCKET_DAMAGED",severity="alarm"}', values: '1x10 0x190'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="BUCKET_FAILS",severity="warning"}', values: '1x10 0x190'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 5m
+        exp_samples:
+          - {labels: '{alertname="OknoBucketDamaged"}', value: 1}
+          - {labels: '{alertname="OknoBucketFails"}', value: 1}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 15m
+        exp_samples: []
   - name: a file is lost and a node lacks others
     interval: 1m
     input_series:
@@ -1778,6 +1796,72 @@ tests:
       - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
         eval_time: 30m
         exp_samples: []
+  - name: the ledger of erasures is behind
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '3x300'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="ERASURE_LEDGER_BEHIND"}', values: '0x15 1x280'}
+      - {series: 'up{job="okno",instance="n2"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n2"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n2"}', values: '3x300'}
+      - {series: 'up{job="okno",instance="n3"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n3"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n3"}', values: '3x300'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n2"}', values: '3600x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="OknoErasureLedger"}', value: 1}
+  - name: the data is not encrypted
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '3x300'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="DATA_UNENCRYPTED"}', values: '0x15 1x280'}
+      - {series: 'up{job="okno",instance="n2"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n2"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n2"}', values: '3x300'}
+      - {series: 'up{job="okno",instance="n3"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n3"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n3"}', values: '3x300'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n2"}', values: '3600x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="OknoDataUnencrypted"}', value: 1}
+  - name: checkpoints are not signed
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '3x300'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="CHECKPOINTS_FAIL"}', values: '0x15 1x280'}
+      - {series: 'up{job="okno",instance="n2"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n2"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n2"}', values: '3x300'}
+      - {series: 'up{job="okno",instance="n3"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n3"}', values: '0x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n3"}', values: '3x300'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n2"}', values: '3600x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 12m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 30m
+        exp_samples:
+          - {labels: '{alertname="OknoCheckpointsFail"}', value: 1}
   - name: the SIEM is unreachable
     interval: 1m
     input_series:

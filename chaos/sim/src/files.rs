@@ -347,7 +347,8 @@ impl World {
                         self.files.referenced.remove(&id);
                         self.w.watch.stats.files_removed += 1;
                     }
-                    Ok(Event::Held { .. } | Event::Released { .. }) => {}
+                    Ok(Event::Moved { .. } | Event::Held { .. } | Event::Released { .. } | Event::Erased) => {
+                    }
                     Err(error) => {
                         self.w.watch.violation(Invariant::SameState, format!("entry {index}: {error}"))
                     }

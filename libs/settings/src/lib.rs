@@ -4,15 +4,17 @@
 //! Each component declares its own section of the settings file with [`section!`] and uses the parsed struct
 //! directly. The node combines the sections and reads the file (`node/server/src/settings/`).
 //!
-//! [`text`] reads text files for all Okno programs.
+//! [`text`] reads text files for all Okno programs, and [`from_toml`] explains the errors in them.
 
 mod bounds;
 pub mod text;
+mod toml_error;
 mod value;
 
 pub use bounds::{Bounds, at_least, at_most, between};
 pub use bytesize::ByteSize;
 pub use text::{decode as decode_text, read_text};
+pub use toml_error::{TomlError, from_toml};
 pub use value::{Bytes, Value, form};
 
 /// The prefix of environment variables that override a node's settings.

@@ -259,7 +259,7 @@ impl Backend {
     /// Returns the time used to determine the current date: the later of replicated time and the local clock.
     /// Replicated time alone does not advance while nothing is written, for example over a weekend.
     pub(crate) fn wall_ms(&self) -> i64 {
-        self.query.applied().1.max(jiff::Timestamp::now().as_millisecond())
+        self.query.applied().1.max(self.platform.now_ms())
     }
 
     /// Returns the id of the leader, if this node knows one.

@@ -14,6 +14,7 @@ pub mod shares;
 pub mod systemd;
 pub mod tls;
 pub mod traces;
+pub mod uptime;
 
 use std::error::Error;
 

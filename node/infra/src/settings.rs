@@ -139,7 +139,7 @@ where
         SettingsError::Invalid {
             origin: Source::File { path: path.to_owned(), line },
             key,
-            detail: error.message().trim().replace('\n', ", "),
+            detail: okno_settings::TomlError::new(text, error).english,
         }
     };
     toml::from_str::<S>(text).map_err(|error| file_error(&error))?;

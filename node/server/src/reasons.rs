@@ -32,6 +32,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
     ("CERTIFICATE_WRONG_CLUSTER", "UNAUTHENTICATED", "the certificate belongs to another cluster"),
     ("CERTIFICATE_WRONG_KIND", "PERMISSION_DENIED", "this listener does not accept this kind of certificate"),
     (
+        "CHECKPOINTS_BEHIND",
+        "UNAVAILABLE",
+        "the signed checkpoints have not reached the newest rows of the case yet",
+    ),
+    (
         "CONNECTORS_FULL",
         "RESOURCE_EXHAUSTED",
         "the limit of attached connectors is reached for the node or for this certificate",
@@ -162,6 +167,12 @@ pub const REASONS: &[(&str, &str, &str)] = &[
         "POWER_FAILING",
         "UNAVAILABLE",
         "the node is shutting down because power is failing and accepts no new work; try another node",
+    ),
+    ("PURGE_UNFINISHED", "UNAVAILABLE", "erased data is still on the node's disk; the message says why"),
+    (
+        "PROOF_UNSIGNED",
+        "FAILED_PRECONDITION",
+        "the node cannot sign, because its certificate is not valid now",
     ),
     (
         "QUORUM_WOULD_BE_LOST",

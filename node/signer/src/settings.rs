@@ -52,7 +52,7 @@ impl Settings {
         let text = okno_settings::read_text(path, FILE_BYTES_MAX)
             .with_context(|| format!("cannot read {}", path.display()))?;
         let mut settings: Self =
-            toml::from_str(&text).with_context(|| format!("{} is wrong", path.display()))?;
+            okno_settings::from_toml(&text).with_context(|| format!("{} is wrong", path.display()))?;
         let folder = path.parent().unwrap_or(Path::new(""));
         let keys = settings.keys.values_mut().flat_map(|files| [&mut files.key, &mut files.certificate]);
         for path in settings

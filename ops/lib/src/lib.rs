@@ -3,6 +3,7 @@
 pub mod backup;
 pub mod disk;
 pub mod embedded;
+pub mod encryption;
 pub mod exposition;
 pub mod members;
 pub mod power;

@@ -28,6 +28,11 @@ fn the_unit_lets_compactions_and_backups_lower_their_priority() {
 }
 
 #[test]
+fn the_unit_dumps_no_memory() {
+    assert_eq!(values("LimitCORE"), ["0"]);
+}
+
+#[test]
 fn the_unit_lets_backups_go_where_the_manual_puts_them() {
     let manual = include_str!("../../../docs/operator/operations.md");
     let target = manual.lines().find_map(|line| line.strip_prefix("target = \"")).expect("an example");

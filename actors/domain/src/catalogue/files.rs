@@ -168,7 +168,7 @@ pub(crate) fn syntax(file: &SourceFile, error: &toml::de::Error) -> Problem {
         file: file.path.clone(),
         line,
         key,
-        expected: error.message().trim().replace('\n', "; "),
+        expected: okno_settings::TomlError::new(&file.text, error).english,
         found,
     }
 }

@@ -7,7 +7,7 @@
 //! - `turn`: the builder of a decision. `work`: connectors' calls. `requests`: messages from other entities.
 //! - `inbound`: inbound messages. `control`: operator commands and the timer. `policy`: rate limit, back-off
 //!   and circuit breaker.
-//! - [`notes`], `deferred`: external systems that answer asynchronously.
+//! - [`notes`], `deferred`: external systems that answer asynchronously. `erase`: erased cases.
 //!
 //! Invariants:
 //!
@@ -23,6 +23,7 @@
 
 mod control;
 mod deferred;
+mod erase;
 pub mod files;
 mod inbound;
 mod index;

@@ -95,8 +95,9 @@ fn of_admin(service: &str, method: &str, personal: bool) -> &'static [Action] {
         | ("ChannelService", "PauseChannel" | "ResumeChannel" | "DrainChannel") => &[RunCluster],
         ("ChannelService", "ListChannels" | "ShowChannel")
         | ("OfficeService", "ListOfficeMachines")
+        | ("PrivacyService", "PurgeNode")
         | ("AccessService", "ListGrants") => &[RunCluster, ManageAccess],
-        ("BackupService", "ListBackups") => &[RunCluster, TakeBackups],
+        ("BackupService", "ListBackups") | ("ProofService", "ListCheckpoints") => &[RunCluster, TakeBackups],
         ("BackupService", _) => &[TakeBackups],
         ("CatalogueService", "LoadCatalogue" | "PublishServices" | "ExportService")
         | ("FormService" | "BlankService" | "GuideService", _)

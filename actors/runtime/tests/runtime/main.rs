@@ -26,6 +26,7 @@ mod node;
 mod notice_samples;
 mod office;
 mod office_samples;
+mod privacy_samples;
 mod probe;
 mod rating_samples;
 mod register_samples;

@@ -30,7 +30,8 @@ pub fn of(rule: &Rule) -> Recorded {
         (_, "SignOut") => Action::SignOut,
         (_, "GetReport" | "GetReportFile" | "ListReportFacts" | "ListJournalLines")
         | (_, "GetFileContent" | "GetSheet" | "PrintCaseForm" | "PrintPaymentDocument" | "PrintTransfer")
-        | (_, "CreateBackup" | "GetSupportData") => Action::Exported,
+        | (_, "GetPersonExport")
+        | (_, "CreateBackup" | "GetSupportData" | "GetCaseProof") => Action::Exported,
         ("AuditService", _) => Action::Read,
         (_, "AttachConnector" | "PullMessages" | "SettleMessages") => return Recorded::Deliveries,
         _ if reads || rule.personal && rule.class.is_none() => return Recorded::Reads,
@@ -44,6 +45,7 @@ pub fn of(rule: &Rule) -> Recorded {
         ("DirectoryService" | "CatalogueService" | "ClusterService" | "OperationsService", _)
         | ("BlankService" | "GuideService" | "ReportService", _)
         | (_, "InstallModule" | "PauseChannel" | "ResumeChannel" | "DrainChannel" | "PutRegister")
+        | (_, "PutRetentionTerm" | "PutPrivacySettings")
         | (_, "PutForm" | "ResetForm" | "LoadMarkRules" | "LoadNoticeRules") => Action::SettingsChanged,
         _ => Action::Changed,
     })

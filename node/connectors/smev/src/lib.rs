@@ -16,7 +16,6 @@ pub mod fault;
 mod ftp;
 mod http;
 pub mod ids;
-pub mod mtom;
 mod poll;
 mod provide;
 mod receive;

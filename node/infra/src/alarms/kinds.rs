@@ -74,6 +74,8 @@ kinds! {
     FILES_CLOSED: Alarm, false, "files", "Сервер не может открыть хранилище файлов: сканы через него не принимаются";
     FILES_LACKING: Warning, false, "files", "На сервере есть не все файлы";
     FILES_LOST: Alarm, false, "files", "Целой копии некоторых файлов нет ни на одном доступном сервере";
+    BUCKET_FAILS: Warning, false, "bucket", "Объектное хранилище старых сканов работает со сбоями: приём продолжается, но старые сканы могут не открываться";
+    BUCKET_DAMAGED: Alarm, false, "bucket", "В объектном хранилище пропали или повреждены сканы";
     SCANNER_DOWN: Alarm, false, "virus-scanner", "Антивирус недоступен: файлы через этот сервер не принимаются";
     SCANNER_LIMIT: Warning, false, "virus-scanner", "Файл не принят: он слишком велик для проверки антивирусом";
     // Backups (R-R6).
@@ -82,6 +84,11 @@ kinds! {
     BACKUP_FAILED: Warning, false, "backup-overdue", "Резервное копирование не удалось";
     BACKUP_TARGET: Warning, false, "backup-overdue", "Место для резервных копий недоступно или лежит на том же диске";
     ARCHIVE_BEHIND: Warning, false, "archive-behind", "Архив журнала отстаёт";
+    // Erasure, encryption and proof (R-S4, R-S7, R-I21).
+    ERASURE_LEDGER_BEHIND: Alarm, false, "erasure-ledger", "Сведения об уничтоженных данных не записываются в хранилище резервных копий";
+    ERASURES_PENDING: Alarm, false, "erasure-ledger", "Восстановленный сервер не работает, пока снова не уничтожит уничтоженные ранее данные";
+    DATA_UNENCRYPTED: Warning, false, "unencrypted", "Данные сервера или резервные копии хранятся без шифрования";
+    CHECKPOINTS_FAIL: Warning, false, "checkpoints", "Контрольные точки журнала не подписываются";
     // The cluster.
     NO_LEADER: Alarm, false, "no-leader", "Нет ведущего сервера: запись временно недоступна";
     MEMBER_DOWN: Warning, false, "member-down", "Нет связи с сервером";

@@ -10,6 +10,7 @@ use crate::{
 };
 use okno_domain::command::Class;
 use okno_infra::metrics::Sample;
+use tokio::sync::watch;
 
 impl Node {
     /// Registers the metric sources, starts the background counts, and builds the state that the operations
@@ -19,6 +20,7 @@ impl Node {
         mut metrics: Metrics,
         backend: &Arc<NodeBackend>,
         listeners: [(&'static str, Arc<ListenerMetrics>); 2],
+        phases: watch::Receiver<NodePhase>,
     ) -> Arc<Ops> {
         self.add_sources(&mut metrics, backend, listeners);
         let latest: Arc<Mutex<RowCounts>> = Arc::default();
@@ -43,7 +45,7 @@ impl Node {
             started: Instant::now(),
             metrics,
             live: self.live(),
-            ready: self.ready(),
+            ready: self.ready(phases),
             alarms: self.alarms.clone(),
             logs: self.logs.clone(),
             callers: self.sides.clients.callers.clone(),
@@ -51,9 +53,8 @@ impl Node {
         })
     }
 
-    fn ready(&self) -> Checks {
+    fn ready(&self, phases: watch::Receiver<NodePhase>) -> Checks {
         let mut checks = Checks::default();
-        let phases = self.cluster.phases();
         checks.add(
             "phase",
             Box::new(move || match &*phases.borrow() {

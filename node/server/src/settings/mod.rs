@@ -14,11 +14,13 @@ mod page;
 mod tests;
 pub mod warnings;
 
-use crate::tasks::{connectors::ConnectorSection, scrub::ScrubSection};
+use crate::tasks::{
+    connectors::ConnectorSection, encryption::EncryptionSection, purge::PurgeSection, scrub::ScrubSection,
+};
 use okno_api::{
     features::{
-        connectors::dispatch::ChannelsSection, files::store::FilesSection, reports::facts::ReportsSection,
-        signatures::signer::SignerSection,
+        connectors::dispatch::ChannelsSection, files::store::FilesSection, proofs::notary::ProofSection,
+        reports::facts::ReportsSection, signatures::signer::SignerSection,
     },
     settings::ClientsSection,
     web::settings::WebSection,
@@ -62,10 +64,13 @@ section! {
         security: SecuritySection = SecuritySection::default();
         disk: DiskSection = DiskSection::default();
         scrub: ScrubSection = ScrubSection::default();
+        purge: PurgeSection = PurgeSection::default();
         reports: ReportsSection = ReportsSection::default();
         files: FilesSection = FilesSection::default();
         signer: SignerSection = SignerSection::default();
         backup: BackupSection = BackupSection::default();
+        encryption: EncryptionSection = EncryptionSection::default();
+        proof: ProofSection = ProofSection::default();
         power: PowerSection = PowerSection::default();
         channels: ChannelsSection = ChannelsSection::default();
         /// Connector processes that this node supervises, at most 64. They start and stop with the node, and
@@ -73,10 +78,17 @@ section! {
         /// characters from a-z, 0-9, '.', '-' and '_'.
         connectors: BTreeMap<String, ConnectorSection> = BTreeMap::new();
     }
-    check = check_connectors;
+    check = check_sections;
 }
 
-fn check_connectors(settings: &Settings) -> Result<(), InvalidSetting> {
+fn check_sections(settings: &Settings) -> Result<(), InvalidSetting> {
+    if settings.files.bucket.overlaps(&settings.backup.bucket) {
+        return Err(InvalidSetting::new(
+            "files.bucket.url",
+            "expected another bucket or prefix than backup.bucket.url",
+        ));
+    }
+    crate::tasks::encryption::check_backups(settings)?;
     crate::tasks::connectors::check_names(settings.connectors.keys())
 }
 

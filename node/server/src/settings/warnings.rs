@@ -37,6 +37,13 @@ pub fn warnings(settings: &Settings) -> Vec<Finding> {
             fault(key, format!("there is no directory {}, or the medium is not mounted", path.display()));
         }
     }
+    for (key, bucket) in
+        [("backup.bucket", &settings.backup.bucket), ("files.bucket", &settings.files.bucket)]
+    {
+        if let Err(detail) = bucket.check_files() {
+            fault(key, detail);
+        }
+    }
     for path in settings.backup.more_files.iter().filter(|path| !exists(path)) {
         fault("backup.more_files", format!("there is no {}", path.display()));
     }

@@ -1,17 +1,25 @@
 //! Connects `okno_ops::backup` to this node: implements the traits that it requires, and starts its threads.
 
 use crate::settings::Settings;
-use okno_api::{features::files::store::BlobStore, trail::ClusterTrail};
+use okno_api::{
+    features::files::store::{self, BlobStore, Retained},
+    trail::ClusterTrail,
+};
 use okno_cluster::{ClusterHandle, api::Role};
 use okno_infra::alarms::{Alarms, kinds};
 use okno_ops::backup::{
     BackupError,
     archive::{LogSource, Position},
+    files::copy::FileSource,
     take::{BackupInfo, Source},
-    tasks::{self, BackupAlarm, BackupTasks, Figures, MemberView},
+    tasks::{self, BackupAlarm, Figures, MemberView, Targets},
 };
 use okno_storage::{
-    error::StorageError, files::Files, identity::IdentityRecord, log::LogEntry, snapshot::RocksHome,
+    error::StorageError,
+    files::{Id, Reader},
+    identity::IdentityRecord,
+    log::LogEntry,
+    snapshot::RocksHome,
     state::StateView,
 };
 use std::{
@@ -34,9 +42,10 @@ pub struct BackupSource {
     /// The network threads, on which the trail is copied.
     network: tokio::runtime::Handle,
     alarms: Arc<Alarms>,
+    writing_settings: parking_lot::Mutex<()>,
 }
 
-pub type Backups = BackupTasks<BackupSource>;
+pub type Backups = Targets<BackupSource>;
 
 /// Creates the backup service. Returns `None` if no target is configured, or if the node is quarantined and
 /// its data must not be touched.
@@ -50,7 +59,7 @@ pub fn new(
     alarms: &Arc<Alarms>,
 ) -> Result<Option<Arc<Backups>>, BackupError> {
     let (Some(home), Some(record)) = (home, record) else { return Ok(None) };
-    if settings.backup.target.as_os_str().is_empty() {
+    if !settings.backup.has_target() {
         return Ok(None);
     }
     let source = BackupSource {
@@ -62,22 +71,61 @@ pub fn new(
         trail: trail.clone(),
         network: tokio::runtime::Handle::current(),
         alarms: alarms.clone(),
+        writing_settings: parking_lot::Mutex::default(),
     };
-    BackupTasks::new(source, settings.backup.clone()).map(Some)
+    Ok(Some(Arc::new(Targets::new(source, &settings.backup)?)))
 }
 
-/// Starts the backup, archive and scrub threads. Shutdown does not wait for them, because the target may
+/// Starts the backup, archive and scrub threads of each target. Shutdown does not wait for them, because the target may
 /// hang. The next run cleans up whatever they leave behind.
 pub fn start(backups: &Arc<Backups>) -> std::io::Result<()> {
-    let keeper = backups.clone();
-    std::thread::Builder::new().name("backup".into()).spawn(move || keeper.run_backups())?;
-    let keeper = backups.clone();
-    std::thread::Builder::new().name("archive".into()).spawn(move || keeper.run_archive())?;
-    let keeper = backups.clone();
-    std::thread::Builder::new().name("archive-files".into()).spawn(move || keeper.run_file_archive())?;
-    let keeper = backups.clone();
-    std::thread::Builder::new().name("backup-scrub".into()).spawn(move || keeper.run_scrubs())?;
+    for backups in backups.each() {
+        let keeper = backups.clone();
+        std::thread::Builder::new().name("backup".into()).spawn(move || keeper.run_backups())?;
+        let keeper = backups.clone();
+        std::thread::Builder::new().name("archive".into()).spawn(move || keeper.run_archive())?;
+        let keeper = backups.clone();
+        std::thread::Builder::new().name("archive-files".into()).spawn(move || keeper.run_file_archive())?;
+        let keeper = backups.clone();
+        std::thread::Builder::new().name("backup-scrub".into()).spawn(move || keeper.run_scrubs())?;
+    }
     Ok(())
+}
+
+impl BackupSource {
+    /// Writes the effective settings unless the file has them, because a backup to another target may be reading it.
+    fn write_settings(&self, path: &Path) -> std::io::Result<()> {
+        let (_writing, text) = (self.writing_settings.lock(), self.settings.to_toml());
+        if std::fs::read(path).is_ok_and(|found| found == text.as_bytes()) {
+            Ok(())
+        } else {
+            std::fs::write(path, text)
+        }
+    }
+}
+
+/// Returns the function by which the cold tier learns what the retained backups may still name.
+pub fn retained(backups: Option<Arc<Backups>>, settings: &Settings) -> store::Backups {
+    let kept_ms = i64::try_from(settings.files.removed_kept.as_millis()).unwrap_or(i64::MAX);
+    Arc::new(move || {
+        let (oldest_ms, of_others) = match &backups {
+            Some(backups) => backups.oldest()?,
+            None => (okno_ops::backup::now_ms().saturating_sub(kept_ms), false),
+        };
+        Some(Retained { oldest_ms, of_others })
+    })
+}
+
+/// A backup reads a file that has left the node from the bucket, by way of the node's cache.
+impl FileSource for BackupSource {
+    fn has(&self, id: &Id) -> bool {
+        self.files.store().is_ok_and(|files| files.has(id))
+            || self.files.recall(self.cluster.state().view(), id)
+    }
+
+    fn read(&self, id: &Id) -> Option<Reader> {
+        self.files.store().ok().filter(|_| self.has(id))?.read(id).ok()
+    }
 }
 
 impl LogSource for BackupSource {
@@ -137,7 +185,7 @@ impl tasks::Node for BackupSource {
             software.push(("oknoctl".to_owned(), tool));
         }
         let written = self.data().join(SETTINGS_FILE);
-        match std::fs::write(&written, self.settings.to_toml()) {
+        match self.write_settings(&written) {
             Ok(()) => software.push(("okno.toml".to_owned(), written)),
             Err(error) => tracing::warn!(%error, "settings are not in the backup"),
         }
@@ -172,8 +220,8 @@ impl tasks::Node for BackupSource {
         self.settings.node.data_dir.clone()
     }
 
-    fn store(&self) -> Option<&Files> {
-        self.files.store().ok()
+    fn store(&self) -> Option<&dyn FileSource> {
+        self.files.store().is_ok().then_some(self as &dyn FileSource)
     }
 
     fn view(&self) -> StateView {

@@ -3,11 +3,12 @@
 
 use super::{
     Failure, Session,
+    bucket::BucketArgs,
     output::{self, Format, key_values, table, timestamp},
     progress::Bar,
 };
 use clap::{Args, Subcommand};
-use okno_client::v1::{Backup, ListBackupsRequest, create_backup_response::Update};
+use okno_client::v1::{Backup, ListBackupsRequest, ListBackupsResponse, create_backup_response::Update};
 use okno_ops::backup::{
     BackupError, archive,
     crypt::Identities,
@@ -25,21 +26,26 @@ use uuid::Uuid;
 
 #[derive(Debug, Subcommand)]
 pub enum BackupCommand {
-    /// Initialize an empty directory on a separate medium as a backup target
+    /// Initialize an empty directory on a separate medium, or an empty bucket, as a backup target
     Init {
-        #[arg(long, value_name = "DIR")]
+        /// Directory, or URL of a bucket: https://HOST/BUCKET[/PREFIX]
+        #[arg(long, value_name = "DIR|URL")]
         target: PathBuf,
+        #[command(flatten)]
+        bucket: BucketArgs,
     },
     /// Take a backup now and wait for it; runs on a follower unless --node is given
     Now,
     /// List the backups on the node's target, or on --target without contacting a node
     List {
-        /// Directory of a target to read directly, without contacting a node
-        #[arg(long, value_name = "DIR")]
+        /// Directory or bucket URL of a target to read directly, without contacting a node
+        #[arg(long, value_name = "DIR|URL")]
         target: Option<PathBuf>,
         /// Cluster id; needed if the target holds backups of several clusters
         #[arg(long, value_name = "CLUSTER", requires = "target")]
         of: Option<Uuid>,
+        #[command(flatten)]
+        bucket: BucketArgs,
     },
     /// List the scans and forms that a node (chosen with --node) is missing; `restore-files` restores them
     MissingFiles,
@@ -56,17 +62,19 @@ pub enum BackupCommand {
 /// Selects a backup target and one cluster's backups on it.
 #[derive(Debug, Clone, Args)]
 pub struct TargetArgs {
-    /// Directory of the target
-    #[arg(long, value_name = "DIR")]
+    /// Directory or bucket URL of the target
+    #[arg(long, value_name = "DIR|URL")]
     pub target: PathBuf,
     /// Cluster id; needed if the target holds backups of several clusters
     #[arg(long, value_name = "CLUSTER")]
     pub of: Option<Uuid>,
+    #[command(flatten)]
+    bucket: BucketArgs,
 }
 
 impl TargetArgs {
     fn folder(&self) -> Result<Folder, Failure> {
-        Ok(Target::open(&self.target)?.choose(self.of)?)
+        Ok(self.bucket.open(&self.target)?.choose(self.of)?)
     }
 }
 
@@ -120,9 +128,9 @@ impl From<BackupError> for Failure {
 /// Runs a subcommand that works directly on a target. Returns `None` if the subcommand needs a node.
 pub fn offline(command: &BackupCommand, format: Format) -> Option<Result<(), Failure>> {
     match command {
-        BackupCommand::Init { target } => Some(init(target, format)),
-        BackupCommand::List { target: Some(target), of } => {
-            Some(list_target(&TargetArgs { target: target.clone(), of: *of }, format))
+        BackupCommand::Init { target, bucket } => Some(init(target, bucket, format)),
+        BackupCommand::List { target: Some(target), of, bucket } => {
+            Some(list_target(&TargetArgs { target: target.clone(), of: *of, bucket: bucket.clone() }, format))
         }
         BackupCommand::Verify(args) => Some(verify_one(args, format)),
         BackupCommand::Scrub(place) => Some(scrub_target(place, format)),
@@ -137,7 +145,7 @@ pub async fn run(session: &Session, command: BackupCommand) -> Result<(), Failur
         BackupCommand::MissingFiles => super::restore_files::list(session).await,
         BackupCommand::List { .. } => {
             let response = session.call(ListBackupsRequest {}).await?;
-            output::print(session.format, &response, |r| format!("{}\n\n{}", r.target, backups(&r.backups)));
+            output::print(session.format, &response, by_target);
             Ok(())
         }
         BackupCommand::Init { .. }
@@ -195,6 +203,17 @@ fn details(backup: &Backup) -> String {
     ])
 }
 
+/// Returns one table for each of the node's targets.
+fn by_target(response: &ListBackupsResponse) -> String {
+    let table = |of_one: &[Backup]| {
+        // An older node has one target, and names it only once.
+        let target = of_one.first().map(|backup| &backup.target).filter(|target| !target.is_empty());
+        format!("{}\n\n{}", target.unwrap_or(&response.target), backups(of_one))
+    };
+    let tables: Vec<String> = response.backups.chunk_by(|a, b| a.target == b.target).map(table).collect();
+    if tables.is_empty() { table(&[]) } else { tables.join("\n\n") }
+}
+
 fn backups(backups: &[Backup]) -> String {
     let rows = backups.iter().map(|b| {
         let state = match (b.problem.is_empty(), b.complete) {
@@ -215,8 +234,8 @@ fn backups(backups: &[Backup]) -> String {
     table(["BACKUP", "CREATED", "UP TO", "BYTES", "NEW", "ENCRYPTED", "STATE"], rows)
 }
 
-fn init(target: &std::path::Path, format: Format) -> Result<(), Failure> {
-    let target = Target::init(target)?;
+fn init(target: &std::path::Path, bucket: &BucketArgs, format: Format) -> Result<(), Failure> {
+    let target = Target::init(bucket.place(target)?)?;
     match format {
         Format::Json => output::line(&json!({"target": target.root()}).to_string()),
         Format::Table => output::line(&format!("{} is a backup target", target.root().display())),
@@ -230,14 +249,16 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
     let mut values = Vec::new();
     let listed = manifest::list(&folder)?;
     let stored = StoredForms::of(listed.iter().filter_map(|(_, manifest)| manifest.as_ref().ok()));
-    let damage = Damage::on(&folder);
+    let damage = Damage::on(&folder)?;
     let newest = listed.last().map(|(id, _)| id.clone());
+    let mut last_from = 0;
     for (id, manifest) in listed {
         match manifest {
             Ok(m) => {
                 let state = retention::state(&folder, &m, &stored, &damage);
-                let archived =
-                    archive::segments(&folder, m.generation)?.last().map_or(0, |name| name.to).max(m.index);
+                let last = archive::last_segment(&folder, m.generation, last_from)?;
+                last_from = last.as_ref().map_or(0, |name| name.from);
+                let archived = last.map_or(0, |name| name.to).max(m.index);
                 let files_to = follow::reached(&folder).max(m.index);
                 // Missing files can be counted only for the newest backup. Errors are ignored here, because
                 // the scrub reports damage.
@@ -309,6 +330,7 @@ fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
                 "backup": found.id, "files": found.files, "bytes": found.bytes, "index": found.index,
                 "archived_to": found.archived_to, "whole": found.blobs.lacking == 0,
                 "blobs": found.blobs.files, "blob_bytes": found.blobs.bytes, "blobs_lacking": found.blobs.lacking,
+                "blobs_in_bucket": found.blobs.in_bucket,
             })
             .to_string(),
         ),
@@ -317,6 +339,12 @@ fn verify_one(args: &VerifyArgs, format: Format) -> Result<(), Failure> {
              with it {} scans, signatures and forms, {} bytes",
             found.id, found.files, found.bytes, found.index, found.archived_to, found.blobs.files, found.blobs.bytes
         )),
+    }
+    if format == Format::Table && found.blobs.in_bucket > 0 {
+        output::line(&format!(
+            "{} more are in the bucket of old files, and were not checked",
+            found.blobs.in_bucket
+        ));
     }
     match found.blobs.lacking {
         0 => Ok(()),

@@ -43,6 +43,7 @@ mod audit;
 mod backup;
 mod blanks;
 mod bodies;
+mod bucket;
 mod call;
 mod case_answers;
 mod case_fee;
@@ -79,16 +80,20 @@ mod members;
 mod notify;
 mod offices;
 mod output;
+mod privacy;
 mod progress;
+mod proof;
 mod queue;
 mod ratings;
 mod recover;
+mod register_import;
 mod registers;
 mod reports;
 mod restore;
 mod restore_files;
 mod scans;
 mod signatures;
+mod spreadsheet;
 mod support;
 mod top;
 
@@ -182,6 +187,12 @@ pub enum Command {
     /// Search the audit trail and review rights; for security officers and auditors
     #[command(subcommand)]
     Audit(audit::AuditCommand),
+    /// Verify an exported history offline, and deposit the journal's signed checkpoints
+    #[command(subcommand)]
+    Proof(proof::ProofCommand),
+    /// Manage personal data: retention terms, legal holds, erasure and people's requests
+    #[command(subcommand)]
+    Privacy(privacy::PrivacyCommand),
     /// Record out-of-court complaints, and track their deadlines and outcomes
     #[command(subcommand)]
     Complaint(complaints::ComplaintCommand),
@@ -257,7 +268,7 @@ impl Command {
             Self::Signs(_) | Self::Blank(_) => None,
             Self::File(_) => Some("operator"),
             Self::Ask(_) | Self::Request(_) | Self::Complaint(_) => Some("operator"),
-            Self::Register(_) | Self::Guide(_) | Self::Grant(_) => None,
+            Self::Register(_) | Self::Guide(_) | Self::Grant(_) | Self::Privacy(_) => None,
             Self::Transfer(_) | Self::Inbox(_) => Some("operator"),
             Self::Report(_) | Self::Audit(audit::AuditCommand::Check { .. }) => None,
             Self::Audit(_) => Some("auditor"),
@@ -293,6 +304,7 @@ impl Command {
             | Self::Call(_)
             | Self::Entity(_)
             | Self::Level(_)
+            | Self::Proof(_)
             | Self::Recover(_)
             | Self::Backup(_)
             | Self::Restore(_)
@@ -482,6 +494,9 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     let command = match cli.command {
         // These commands contact no node, since none may be left.
         Command::Restore(args) => return restore::run(args, cli.output),
+        Command::Proof(proof::ProofCommand::Verify(args)) => {
+            return proof::verify(&args, &cli.connection, cli.output);
+        }
         Command::Backup(command) => match backup::offline(&command, cli.output) {
             Some(done) => return done,
             None => Command::Backup(command),
@@ -517,6 +532,7 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Ask(command) => desk::run(session, command).await,
         Command::Request(command) => correspondence::request(session, command).await,
         Command::Audit(command) => audit::run(session, command).await,
+        Command::Privacy(command) => privacy::run(session, command).await,
         Command::Complaint(command) => complaints::complaint(session, command).await,
         Command::Register(command) => registers::register(session, command).await,
         Command::Report(command) => reports::run(session, command).await,
@@ -537,7 +553,11 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         Command::Level(command) => cluster::level(session, command).await,
         Command::Backup(command) => backup::run(session, command).await,
         Command::RestoreFiles(args) => restore_files::run(session, args).await,
+        Command::Proof(proof::ProofCommand::Deposit { directory }) => {
+            proof::deposit(session, &directory).await
+        }
         Command::Bench(_)
+        | Command::Proof(proof::ProofCommand::Verify(_))
         | Command::Recover(_)
         | Command::Restore(_)
         | Command::Completion { .. }

@@ -4,6 +4,7 @@
 use super::{
     Failure,
     backup::identities,
+    bucket::BucketArgs,
     output::{self, Format, key_values},
     progress::Bar,
 };
@@ -12,7 +13,6 @@ use okno_ops::{
     backup::{
         format_time,
         restore::{Plan, Until, restore},
-        target::Target,
     },
     members,
 };
@@ -28,8 +28,8 @@ use uuid::Uuid;
 /// --backup and --new-cluster, and with that host's --to.
 #[derive(Debug, Args)]
 pub struct RestoreArgs {
-    /// Directory of the backup target
-    #[arg(long, value_name = "DIR")]
+    /// Directory or bucket URL of the backup target
+    #[arg(long, value_name = "DIR|URL")]
     from: PathBuf,
     /// Id of the cluster to restore; needed if the target holds backups of several clusters
     #[arg(long, value_name = "CLUSTER")]
@@ -54,6 +54,8 @@ pub struct RestoreArgs {
     /// Id of the new cluster; generated if omitted
     #[arg(long, value_name = "UUID")]
     new_cluster: Option<Uuid>,
+    #[command(flatten)]
+    bucket: BucketArgs,
 }
 
 fn split(text: &str) -> Result<(u64, &str), String> {
@@ -69,7 +71,7 @@ fn directory(text: &str) -> Result<(u64, PathBuf), String> {
 pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
     let members = members::parse(&args.members.join(","))
         .map_err(|detail| Failure::Usage(format!("--members: {detail}")))?;
-    let folder = Target::open(&args.from)?.choose(args.of)?;
+    let folder = args.bucket.open(&args.from)?.choose(args.of)?;
     let cluster = args.new_cluster.unwrap_or_else(Uuid::new_v4);
     if cluster == folder.cluster {
         return Err(Failure::Usage(
@@ -107,7 +109,10 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 "level": restored.level,
                 "replayed": restored.replayed,
                 "blobs": restored.blobs,
+                "blobs_in_bucket": restored.in_bucket,
                 "archive_ended": restored.archive_ended,
+                "erasures_pending": !restored.erasures.is_empty(),
+                "erasures": restored.erasures,
                 "nodes": plan.into.iter().map(|(id, _)| id).collect::<Vec<_>>(),
             })
             .to_string(),
@@ -126,6 +131,17 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
             if restored.archive_ended {
                 output::line("the archive ends before the moment asked for: what came between is not in it");
             }
+            for (cluster, count) in &restored.erasures {
+                output::line(&format!(
+                    "before they serve, the nodes erase up to {count} records again that cluster {cluster} has erased"
+                ));
+                if *cluster != restored.from_cluster {
+                    output::line(
+                        "that is ANOTHER cluster; if it was only a trial, do not start the nodes: delete its folder under \
+                         erasures/ on the target, and restore again",
+                    );
+                }
+            }
             if let Some(advice) = raise_level_advice(restored.level) {
                 output::line(&advice);
             }
@@ -138,11 +154,17 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
                 "set cluster.id = \"{}\" in the settings of every node, then start them",
                 restored.cluster
             ));
+            if restored.in_bucket > 0 {
+                output::line(&format!(
+                    "{} older files are in the bucket of old files: give every node the same files.bucket as before",
+                    restored.in_bucket
+                ));
+            }
             if restored.blobs > 0 {
                 output::line(&format!(
                     "the offices can work then; {} scans and forms come behind: `oknoctl restore-files --from {}`",
                     restored.blobs,
-                    args.from.display()
+                    args.bucket.suggest(&args.from)
                 ));
             }
         }

@@ -110,6 +110,7 @@ fn the_agreed_commands_are_there() {
         "queue note А015 --office c1 --day 2026-11-21",
         "queue list --office c1 --state waiting --state called",
         "backup init --target /mnt/b",
+        "backup init --target https://s3.example/okno/b --bucket-credentials key --bucket-region ru-1 --bucket-timeout 5s",
         "backup now --node 2",
         "backup list",
         "backup list --target /mnt/b --of 0190b5f0-0000-7000-8000-000000000001",

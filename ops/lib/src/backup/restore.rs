@@ -14,10 +14,11 @@ use super::{
     crypt::Identities,
     files::referenced,
     generation,
+    ledger::{Ledger, Origin, PENDING, Pending},
     manifest::{self, Manifest},
     member::{self, NewMember},
     objects::{Progress, StoredForms, fetch},
-    target::{Folder, names, remove, rename_durably, sync_folder},
+    target::{Folder, Target, names, remove, rename_durably, sync_folder},
     throttle::Throttle,
     verify::{assemble, check_against_manifest, low_memory_options, no_genesis},
 };
@@ -30,6 +31,7 @@ use okno_storage::{
     state::{AppliedPosition, StateStore},
 };
 use std::{
+    collections::BTreeMap,
     fs::{self, DirBuilder, File},
     os::unix::fs::DirBuilderExt,
     path::{Path, PathBuf},
@@ -116,8 +118,13 @@ pub struct Restored {
     /// The number of files stored outside the log that the restored state references. They are restored
     /// later, while the cluster is serving.
     pub blobs: u64,
+    /// The number of further files that are in the bucket of old files, and need no restoring.
+    pub in_bucket: u64,
     /// True if the archive ends before the requested time, so that any changes in between are missing.
     pub archive_ended: bool,
+    /// The numbers of records in the target's ledger that the restored data may still hold, by the cluster that erased
+    /// them. The nodes erase them again before they serve.
+    pub erasures: BTreeMap<Uuid, usize>,
 }
 
 pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, BackupError> {
@@ -140,8 +147,8 @@ pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, Bac
     }
     let work = first.join(WORK);
     let restored = prepare(plan, &manifest, &work, observer).and_then(|restored| {
-        finish(plan, &manifest, &restored, &work, observer)?;
-        Ok(restored)
+        let erasures = finish(plan, &manifest, &restored, &work, observer)?;
+        Ok(Restored { erasures, ..restored })
     });
     if restored.is_err() {
         // Clean up on a best-effort basis. A directory without an identity is never taken for a node anyway.
@@ -225,7 +232,7 @@ fn prepare(
     let AppliedPosition { index, term, chain, time_ms, .. } = state.position().clone();
     let (digest, level) = (state.reader().view().digest()?, state.reader().level());
     let mut blobs = 0;
-    referenced::for_each(&state.reader().view(), |_| blobs += 1)?;
+    let in_bucket = referenced::for_each(&state.reader().view(), |_| blobs += 1)?;
     drop(state);
     engine.flush()?;
     let archive_ended = match plan.until {
@@ -253,7 +260,9 @@ fn prepare(
         level,
         replayed: index - manifest.index,
         blobs,
+        in_bucket,
         archive_ended,
+        erasures: BTreeMap::new(),
     })
 }
 
@@ -322,14 +331,14 @@ fn apply(state: &mut StateStore, entries: &[okno_storage::log::LogEntry]) -> Res
 }
 
 /// Creates the nodes from the prepared database. It is copied for the additional nodes first, and then the
-/// work directory itself becomes the first node's database.
+/// work directory itself becomes the first node's database. Returns the erasures that the nodes must repeat.
 fn finish(
     plan: &Plan<'_>,
     manifest: &Manifest,
     restored: &Restored,
     work: &Path,
     observer: &dyn Observer,
-) -> Result<(), BackupError> {
+) -> Result<BTreeMap<Uuid, usize>, BackupError> {
     let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
     let genesis =
         genesis.ok_or_else(|| BackupError::damaged(&manifest.id, "has no beginning of the hash chain"))?;
@@ -351,14 +360,23 @@ fn finish(
     for (_, directory) in plan.into.iter().filter(|_| has_trail) {
         fetch_trail(plan, manifest, &directory.join(WORK).join(TRAIL), observer)?;
     }
+    let ledger = Ledger::on(&Target::of(plan.folder), &genesis);
+    let origin = Origin { cluster: manifest.cluster, index: restored.index, has_ledger: true };
+    let mut erasures = BTreeMap::new();
+    for (_, directory) in &plan.into {
+        let pending = Pending::create(&directory.join(WORK), origin)?;
+        pending.add(&ledger)?;
+        erasures = pending.counts()?;
+    }
     for (node_id, directory) in &plan.into {
         observer.step("identity")?;
         if has_trail {
             rename_durably(&directory.join(WORK).join(TRAIL), &directory.join(TRAIL))?;
         }
+        rename_durably(&directory.join(WORK).join(PENDING), &directory.join(PENDING))?;
         member::install(directory, &directory.join(WORK), *node_id, &first)?;
     }
-    Ok(())
+    Ok(erasures)
 }
 
 /// Writes the backup's audit trail to the new directory `into`. The new nodes treat all of it as copies, and start

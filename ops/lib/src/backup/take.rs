@@ -12,7 +12,7 @@
 use super::{
     BackupError, Observer, Phase,
     crypt::Recipients,
-    files::copy::Copier,
+    files::copy::{Copier, FileSource},
     format_time,
     manifest::{FILE, FORMAT, FileEntry, Manifest, MemberEntry, SUM, TRAIL_PREFIX, readable},
     now_ms,
@@ -21,12 +21,15 @@ use super::{
     throttle::Throttle,
     verify::DbSnapshot,
 };
-use okno_storage::{error::StorageError, files::Files};
+use okno_storage::error::StorageError;
 use std::{
     fs,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
+
+/// The names of the checkpoint in the work directory, for a backup to a directory and to a bucket.
+pub const CHECKPOINTS: [&str; 2] = ["checkpoint", "checkpoint-bucket"];
 
 /// The database to back up.
 pub trait Source {
@@ -68,7 +71,7 @@ pub struct Options<'a> {
     /// A directory for the checkpoint. It must belong to the node and be on the same file system as the data.
     pub work: &'a Path,
     /// The node's store of files outside the log; `None` while it is unavailable.
-    pub store: Option<&'a Files>,
+    pub store: Option<&'a dyn FileSource>,
     /// The time limit for copying those files. Any that remain are recorded as wanted, and the file archive
     /// copies them later.
     pub files_within: Duration,
@@ -85,10 +88,11 @@ pub fn take(
     observer: &dyn Observer,
 ) -> Result<Manifest, BackupError> {
     let begun = Instant::now();
-    let checkpoint_dir = options.work.join("checkpoint");
+    // A node may back up to a directory and to a bucket at the same time.
+    let checkpoint_dir = options.work.join(CHECKPOINTS[usize::from(folder.medium().is_bucket())]);
     // Remove the leftovers of an interrupted backup.
     remove(&checkpoint_dir)?;
-    remove(&options.work.join("checkpoint.tmp"))?;
+    remove(&checkpoint_dir.with_extension("tmp"))?;
     observer.step("checkpoint")?;
     observer.progress(Phase::Copy, 0, 0);
     source.checkpoint(&checkpoint_dir)?;
@@ -210,12 +214,18 @@ fn publish(
 ) -> Result<(), BackupError> {
     observer.step("manifest")?;
     let location = folder.backups().join(&manifest.id);
-    if location.exists() {
+    if folder.backup_ids()?.contains(&manifest.id) {
         return Err(BackupError::Refused(format!("{} is there already", location.display())));
+    }
+    let (text, sum) = manifest.encode();
+    if folder.medium().is_bucket() {
+        folder.medium().write(&location.join(SUM), &sum)?;
+        observer.step("manifest written")?;
+        lock.confirm()?;
+        return folder.medium().write(&location.join(FILE), &text);
     }
     let temporary = lock.temporary();
     fs::create_dir(&temporary).map_err(BackupError::io(&temporary))?;
-    let (text, sum) = manifest.encode();
     for (name, bytes) in [(FILE, text), (SUM, sum)] {
         let path = temporary.join(name);
         fs::write(&path, bytes)

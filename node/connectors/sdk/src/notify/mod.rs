@@ -60,7 +60,7 @@ enum Transport {
 pub fn load(path: &Path) -> Result<Settings> {
     let read = || {
         let FileV1 { okno, connector, smtp, gateway } =
-            toml::from_str(&okno_client::text::read_text(path, FILE_MAX)?)?;
+            okno_client::from_toml(&okno_client::text::read_text(path, FILE_MAX)?)?;
         let folder = path.parent().unwrap_or(Path::new(""));
         let transport = match (smtp, gateway) {
             (Some(smtp), None) => Transport::Mail(Box::new(smtp::Smtp::new(smtp, folder)?)),

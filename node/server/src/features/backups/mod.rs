@@ -48,6 +48,7 @@ fn message(manifest: &Manifest, state: BackupState) -> v1::Backup {
         complete: state == BackupState::Complete,
         problem: if state == BackupState::Damaged { DAMAGED.to_owned() } else { String::new() },
         seconds: manifest.seconds,
+        target: String::new(),
     }
 }
 
@@ -138,7 +139,7 @@ async fn list_missing_files(
 ) -> Result<v1::ListMissingFilesResponse, Failure> {
     backend.read_barrier(&context, None).await?;
     let (blobs, view) = (backend.files.clone(), backend.cluster.state().view());
-    let page = backend.files.blocking(move || restorer.missing(&blobs, &view, &request.after)).await??;
+    let page = backend.files.blocking(move || restorer.missing(&blobs, view, &request.after)).await??;
     Ok(v1::ListMissingFilesResponse { served_by: backend.node_id, ..page })
 }
 
@@ -163,23 +164,44 @@ async fn list_backups(
     _: v1::ListBackupsRequest,
 ) -> Result<v1::ListBackupsResponse, Failure> {
     let service = service.ok_or_else(no_target)?;
-    let target = service.target().display().to_string();
-    let listed = tokio::task::spawn_blocking(move || service.list())
-        .await
-        .map_err(|error| Failure::Internal { detail: error.to_string() })?
-        .map_err(|error| failure(&error))?;
-    let backups = listed.into_iter().map(|(id, latest)| match latest {
-        Ok((manifest, state)) => message(&manifest, state),
-        Err(error) => v1::Backup { id, problem: error.to_string(), ..v1::Backup::default() },
-    });
-    Ok(v1::ListBackupsResponse { served_by: backend.node_id, target, backups: backups.collect() })
+    let list = move || {
+        let (mut targets, mut backups, mut failed) = (Vec::new(), Vec::new(), Vec::new());
+        for tasks in service.each() {
+            let target = tasks.target().display().to_string();
+            match tasks.list() {
+                Ok(listed) => backups.extend(listed.into_iter().map(|(id, latest)| match latest {
+                    Ok((manifest, state)) => {
+                        v1::Backup { target: target.clone(), ..message(&manifest, state) }
+                    }
+                    Err(error) => unreadable(&target, id, &error),
+                })),
+                // One unavailable target must not hide the backups on the other.
+                Err(error) => {
+                    backups.push(unreadable(&target, String::new(), &error));
+                    failed.push(error);
+                }
+            }
+            targets.push(target);
+        }
+        match failed.first().filter(|_| failed.len() == targets.len()) {
+            Some(error) => Err(failure(error)),
+            None => Ok((targets.join(", "), backups)),
+        }
+    };
+    let listed = tokio::task::spawn_blocking(list).await;
+    let (target, backups) = listed.map_err(|error| Failure::Internal { detail: error.to_string() })??;
+    Ok(v1::ListBackupsResponse { served_by: backend.node_id, target, backups })
+}
+
+fn unreadable(target: &str, id: String, error: &BackupError) -> v1::Backup {
+    v1::Backup { id, target: target.to_owned(), problem: error.to_string(), ..v1::Backup::default() }
 }
 
 fn no_target() -> Failure {
     Failure::refused(
         RefusalClass::FailedPrecondition,
         "BACKUP_NO_TARGET",
-        "На этом сервере не задано место для резервных копий (backup.target)",
-        "this node has no backup target (backup.target in its settings)",
+        "На этом сервере не задано место для резервных копий (backup.target или backup.bucket)",
+        "this node has no backup target (backup.target or backup.bucket in its settings)",
     )
 }

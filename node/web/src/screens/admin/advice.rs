@@ -135,6 +135,24 @@ const ALL: &[Advice] = &[
         "Call the office. If its pages open, work goes on. Tell the engineer now, and pass on the text of the alarm.",
     ),
     advice(
+        "erasure-ledger",
+        "Erasures are not recorded with the backups, or are not yet repeated after a restore",
+        "Сообщите инженеру сейчас и передайте текст тревоги. До этого не восстанавливайте систему из копии.",
+        "Tell the engineer now, and pass on the text of the alarm. Do not restore from a backup until then.",
+    ),
+    advice(
+        "unencrypted",
+        "A server's data or the backups are not encrypted",
+        "Приём идёт. Сообщите инженеру и специалисту по безопасности.",
+        "Work goes on. Tell the engineer and the security officer.",
+    ),
+    advice(
+        "checkpoints",
+        "The journal's checkpoints are not signed",
+        "Приём идёт. Сообщите инженеру сегодня.",
+        "Work goes on. Tell the engineer today.",
+    ),
+    advice(
         "siem-behind",
         "Security events do not reach the SIEM",
         "Приём идёт, события ждут на сервере. Сообщите инженеру и специалисту по безопасности сегодня.",
@@ -145,6 +163,12 @@ const ALL: &[Advice] = &[
         "An office has not dealt with what its work alone has left",
         "Попросите руководителя офиса разобрать расхождения сегодня: у заявителя может быть бумага, о которой центр не знает.",
         "Ask the office's head to deal with the tasks today: an applicant may hold a paper that the centre does not act on.",
+    ),
+    advice(
+        "bucket",
+        "The storage of old scans fails, or has lost scans",
+        "Приём идёт, новые сканы сохраняются. Старые сканы могут не открываться: позвоните инженеру сегодня, а если сканы пропали — сейчас.",
+        "Reception goes on and new scans are kept. Old scans may not open: call the engineer today, or now if scans are lost.",
     ),
     advice(
         "files",

@@ -13,6 +13,7 @@ mod offices;
 mod people;
 mod queue;
 mod queue_form;
+mod scanner;
 mod secret;
 mod signatory;
 mod templates;
@@ -46,6 +47,7 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(people::routes())
         .merge(offices::routes())
         .merge(windows::routes())
+        .merge(scanner::routes())
         .merge(queue::routes())
         .merge(catalogue::routes())
         .merge(import::routes())

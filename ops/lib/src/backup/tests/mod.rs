@@ -2,7 +2,9 @@
 //! leave complete backups intact, and that a restore returns the original data.
 
 mod archives;
+mod buckets;
 mod files;
+mod ledgers;
 mod restores;
 mod scrubs;
 

@@ -59,7 +59,7 @@ fn a_flipped_byte_a_missing_file_and_a_torn_manifest_are_found_without_a_key() {
         assert_eq!(found.damaged, 1, "{found:?}");
         let state_of = |damage: &Damage| state(&fixture.folder(), &first, &StoredForms::of([&first]), damage);
         assert_eq!(state_of(&Damage::default()), BackupState::Complete, "its files lie there in their sizes");
-        let damage = Damage::on(&fixture.folder());
+        let damage = Damage::on(&fixture.folder()).expect("listed");
         let (now, minute) = (std::time::SystemTime::now(), Duration::from_secs(60));
         let written = |at| fs::File::open(&object).expect("there").set_modified(at).expect("set");
         written(now - minute);

@@ -89,7 +89,13 @@ impl Values {
             "OpenCase.answers_json": null, "ReturnFile.id": file, "InviteMachine.code": "ABCD2345".repeat(3),
             "ReviewApplication.refuse": {"reason": "Проверка"},
         });
-        let groups = [texts, words, scalars, messages, entries, reads, writes];
+        let privacy = json!({
+            "record": "entry/spare/1", "request": "1/2000", "FindPersonRecords.person": "Запасной",
+            "RetentionTerm": {"kind": "complaint", "term": "forever"},
+            "PrivacySettings": {"operator_name": "Запасной", "operator_address": "Запасная, 1"},
+            "RegisterPrivacyRequest.kind": "access", "RegisterPrivacyRequest.reference": "1",
+        });
+        let groups = [privacy, texts, words, scalars, messages, entries, reads, writes];
         Self(
             groups
                 .iter()
