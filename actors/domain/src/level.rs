@@ -33,6 +33,8 @@ pub const ACCESS: u32 = 9;
 pub const INTAKE: u32 = 9;
 /// The level that adds retention terms, erasure, files in a bucket and signed checkpoints.
 pub const LIFE_CYCLE: u32 = 9;
+/// The level that adds the canary records of live drills.
+pub const DRILLS: u32 = 9;
 
 /// Returns true if a cluster at `level` may use a feature that requires `needed`.
 pub const fn allows(level: u32, needed: u32) -> bool {

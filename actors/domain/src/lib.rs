@@ -17,6 +17,7 @@
 
 pub mod access;
 pub mod account;
+pub mod canary;
 pub mod case;
 pub mod catalogue;
 pub mod channel;

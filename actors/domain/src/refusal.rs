@@ -123,6 +123,9 @@ reasons! {
     PRIVACY_REQUEST_CLOSED FailedPrecondition
         "Обращение уже закрыто"
         "The request about personal data is closed";
+    DRILL_RUNNING FailedPrecondition
+        "На кластере уже идёт другое учение"
+        "Another drill is running on the cluster";
     RECORD_ERASED NotFound
         "Персональные данные этой записи уничтожены"
         "The record's personal data has been erased";

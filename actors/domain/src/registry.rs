@@ -192,6 +192,7 @@ registry! { $
     21 "signatory" Signatory = signatory::Signatory;
     22 "outpost" Outpost = office_sync::OfficeSync;
     24 "privacy-request" PrivacyRequest = privacy::PrivacyRequest;
+    25 "canary" Canary = canary::Canary;
 }
 
 impl From<Kind> for u8 {

@@ -90,6 +90,7 @@ fn of_admin(service: &str, method: &str, personal: bool) -> &'static [Action] {
             "OperationsService",
             "ListAlarms" | "GetHealth" | "GetMetrics" | "GetLogFilter" | "SetLogFilter" | "ListCallers",
         )
+        | ("DrillService", _)
         | ("FileService", "GetFilesStatus")
         | ("AuditService", "CheckAuditTrail")
         | ("ChannelService", "PauseChannel" | "ResumeChannel" | "DrainChannel") => &[RunCluster],

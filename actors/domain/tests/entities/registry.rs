@@ -43,6 +43,7 @@ fn numbers_and_names_are_stable() {
             (21, "signatory"),
             (22, "outpost"),
             (24, "privacy-request"),
+            (25, "canary"),
         ]
     );
     for kind in Kind::ALL {

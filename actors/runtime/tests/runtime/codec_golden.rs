@@ -238,6 +238,7 @@ fn since(what: RecordKind) -> u32 {
             Kind::Case | Kind::Queue | Kind::Catalogue | Kind::Directory | Kind::Channel => BASE,
             Kind::Mark | Kind::Feed | Kind::Reporting | Kind::Signatory => 7,
             Kind::Outpost => 8,
+            Kind::Canary => okno_domain::level::DRILLS,
             Kind::PrivacyRequest => okno_domain::level::LIFE_CYCLE,
             _ => 6,
         },
@@ -510,6 +511,7 @@ fn every_record_encoding_is_unchanged() {
                 crate::scan_samples::cold_records().into_iter().for_each(|record| written.add(record));
                 crate::scan_samples::picture_records().into_iter().for_each(|record| written.add(record));
                 crate::privacy_samples::records().into_iter().for_each(|record| written.add(record));
+                crate::canary_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::grant_samples::records().into_iter().for_each(|record| written.add(record));
             }
             if level >= okno_domain::level::LIFE_CYCLE {

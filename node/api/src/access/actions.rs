@@ -38,7 +38,7 @@ pub fn of(rule: &Rule) -> Recorded {
         // Queue traffic, autosaves and the programs' own traffic are too frequent, and the journal has their changes.
         ("QueueService" | "WorkstationService" | "DraftService" | "OfficeLineService", _)
         | (_, "AcknowledgeMessages" | "NoteMessages" | "UploadPiece" | "ReturnFile")
-        | (_, "BeginEsia" | "ExportService" | "PlaceMarker") => return Recorded::Never,
+        | (_, "BeginEsia" | "ExportService" | "PlaceMarker" | "WriteCanary") => return Recorded::Never,
         ("AccessService" | "AccountService" | "EsiaService", _)
         | (_, "PutPerson" | "RemovePerson" | "PutSignatory")
         | (_, "InviteMachine" | "AdmitMachine" | "GiveUpMachine") => Action::RightsChanged,

@@ -196,6 +196,7 @@ const NON_COMMAND_RULES: &[Rule] = &[
     personal(rule("/okno.v1.ClusterService/ShowEntity", &[Auditor, Admin])),
     rule("/okno.v1.ClusterService/ReleaseEntity", &[Admin]),
     rule("/okno.v1.ClusterService/PlaceMarker", &[Auditor, Admin]),
+    rule("/okno.v1.DrillService/GetCanary", &[Auditor, Admin]),
     rule("/okno.v1.ClusterService/RaiseLevel", &[Admin]),
     always(rule("/okno.v1.ClusterService/GetDigests", &[Auditor, Admin])),
     rule("/okno.v1.ClusterService/ListSystemEvents", &[Operator, Auditor, Admin]),

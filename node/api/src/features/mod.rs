@@ -17,6 +17,7 @@ pub mod connectors;
 pub(crate) mod correspondence;
 pub(crate) mod directory;
 pub(crate) mod drafts;
+pub(crate) mod drills;
 pub(crate) mod early_warnings;
 pub(crate) mod exchanges;
 pub mod files;
@@ -60,6 +61,7 @@ pub fn routes(routes: &mut Routes, sessions: &Arc<Sessions>, web: &WebSection) {
     correspondence::routes(routes);
     directory::routes(routes);
     drafts::routes(routes);
+    drills::routes(routes);
     early_warnings::routes(routes);
     exchanges::routes(routes);
     files::routes(routes);

@@ -12,7 +12,7 @@ use clap::Args;
 use okno_ops::{
     backup::{
         format_time,
-        restore::{Plan, Until, restore},
+        restore::{Plan, Until, rehearse, restore},
     },
     members,
 };
@@ -54,6 +54,10 @@ pub struct RestoreArgs {
     /// Id of the new cluster; generated if omitted
     #[arg(long, value_name = "UUID")]
     new_cluster: Option<Uuid>,
+    /// Only rehearse: write nothing to the target. The new nodes must never do real work or get the real
+    /// target, bucket or connectors; `okno-chaos live restore` uses this flag
+    #[arg(long)]
+    rehearsal: bool,
     #[command(flatten)]
     bucket: BucketArgs,
 }
@@ -89,7 +93,7 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
         into: args.to,
     };
     let bar = Bar::new(format);
-    let restored = restore(&plan, &bar);
+    let restored = if args.rehearsal { rehearse(&plan, &bar) } else { restore(&plan, &bar) };
     bar.end();
     let restored = restored?;
     match format {
@@ -145,7 +149,11 @@ pub fn run(args: RestoreArgs, format: Format) -> Result<(), Failure> {
             if let Some(advice) = raise_level_advice(restored.level) {
                 output::line(&advice);
             }
-            if restored.unrecorded {
+            if args.rehearsal {
+                output::line(
+                    "this is a rehearsal: these nodes must never do real work, so delete their directories afterwards",
+                );
+            } else if restored.unrecorded {
                 output::line(
                     "the target cannot be written: another restore from it would give the same numbers of cases and tickets again",
                 );

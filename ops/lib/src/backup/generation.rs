@@ -44,17 +44,7 @@ pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<
     if let Some(claimed) = read(medium, &own)? {
         return check_same_index(claimed, cluster, index);
     }
-    let mut highest = restored;
-    for known in target.clusters()? {
-        let folder = target.folder(known);
-        highest = highest.max(archive::generations(&folder)?.pop().unwrap_or(0));
-        highest =
-            manifest::readable(&folder)?.iter().fold(highest, |highest, made| highest.max(made.generation));
-    }
-    for name in medium.names(&claims)?.iter().filter(|name| Uuid::try_parse(name).is_ok()) {
-        highest = highest.max(read(medium, &claims.join(name))?.map_or(0, |(generation, _)| generation));
-    }
-    let generation = (highest / STEP + 1) * STEP;
+    let generation = next(from, restored)?.generation;
     match medium.create(&own, format!("{generation} {index}\n").as_bytes()) {
         Ok(true) => Ok(Claimed { generation, unrecorded: false }),
         // Another host recorded its claim first.
@@ -68,6 +58,23 @@ pub fn claim(from: &Folder, restored: u64, cluster: Uuid, index: u64) -> Result<
             Ok(Claimed { generation, unrecorded: true })
         }
     }
+}
+
+/// Returns the generation that a restore would get now, without recording it. A rehearsal uses it.
+pub fn next(from: &Folder, restored: u64) -> Result<Claimed, BackupError> {
+    let target = Target::of(from);
+    let (medium, claims) = (target.medium(), target.root().join(CLAIMS));
+    let mut highest = restored;
+    for known in target.clusters()? {
+        let folder = target.folder(known);
+        highest = highest.max(archive::generations(&folder)?.pop().unwrap_or(0));
+        highest =
+            manifest::readable(&folder)?.iter().fold(highest, |highest, made| highest.max(made.generation));
+    }
+    for name in medium.names(&claims)?.iter().filter(|name| Uuid::try_parse(name).is_ok()) {
+        highest = highest.max(read(medium, &claims.join(name))?.map_or(0, |(generation, _)| generation));
+    }
+    Ok(Claimed { generation: (highest / STEP + 1) * STEP, unrecorded: true })
 }
 
 fn check_same_index(

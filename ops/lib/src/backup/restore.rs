@@ -128,11 +128,21 @@ pub struct Restored {
 }
 
 pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, BackupError> {
+    run(plan, observer, false)
+}
+
+/// Like [`restore`], but writes nothing to the target. It claims no generation, so the nodes must never do real work. It
+/// takes no lock, so it delays no backup, and it fails if its backup is pruned meanwhile.
+pub fn rehearse(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, BackupError> {
+    run(plan, observer, true)
+}
+
+fn run(plan: &Plan<'_>, observer: &dyn Observer, rehearsal: bool) -> Result<Restored, BackupError> {
     check_members(plan)?;
     for (_, directory) in &plan.into {
         check_empty(directory)?;
     }
-    let _still = plan.folder.lock_shared()?;
+    let _still = if rehearsal { None } else { plan.folder.lock_shared()? };
     let manifest = choose(plan)?;
     let Some((_, first)) = plan.into.first() else {
         return Err(BackupError::Refused("no directory to restore into was named".into()));
@@ -146,7 +156,7 @@ pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, Bac
         remove(&directory.join(WORK))?;
     }
     let work = first.join(WORK);
-    let restored = prepare(plan, &manifest, &work, observer).and_then(|restored| {
+    let restored = prepare(plan, &manifest, &work, observer, rehearsal).and_then(|restored| {
         let erasures = finish(plan, &manifest, &restored, &work, observer)?;
         Ok(Restored { erasures, ..restored })
     });
@@ -220,6 +230,7 @@ fn prepare(
     manifest: &Manifest,
     work: &Path,
     observer: &dyn Observer,
+    rehearsal: bool,
 ) -> Result<Restored, BackupError> {
     assemble(plan.folder, manifest, plan.identities, work, observer)?;
     check_against_manifest(work, manifest, observer)?;
@@ -245,7 +256,11 @@ fn prepare(
         Until::Index(_) => false,
         Until::Time(_) => reached == Reached::End,
     };
-    let claimed = generation::claim(plan.folder, manifest.generation, plan.cluster, index)?;
+    let claimed = if rehearsal {
+        generation::next(plan.folder, manifest.generation)?
+    } else {
+        generation::claim(plan.folder, manifest.generation, plan.cluster, index)?
+    };
     Ok(Restored {
         backup: manifest.id.clone(),
         index,

@@ -110,6 +110,7 @@ const METHODS: Texts = &[
     ("ClosePrivacyRequest", "Закрытие обращения о данных", "Closing a person's request"),
     ("ListPrivacyRequests GetPrivacyRequest", "Просмотр обращений о данных", "Viewing people's requests"),
     ("GetPersonExport", "Выгрузка сведений для человека", "Exporting a person's data"),
+    ("WriteCanary GetCanary", "Контрольные записи учения", "A drill's canary records"),
     ("ListRights", "Просмотр прав", "Viewing rights"),
 ];
 

@@ -74,6 +74,9 @@ pub fn describe(event: &AnyEvent, language: Language) -> EventText {
             "privacy request changed".into(),
             [],
         ),
+        AnyEvent::Canary(_) => {
+            event_text("canary_written", language, "Контрольная запись".into(), "canary record".into(), [])
+        }
         AnyEvent::Feed(_) => {
             event_text("feed_changed", language, "Выгрузка изменилась".into(), "feed changed".into(), [])
         }

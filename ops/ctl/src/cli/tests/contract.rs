@@ -147,6 +147,8 @@ const LINES: &[(&str, &str)] = &[
     ("ClusterService/ReleaseEntity", "entity release queue/c1"),
     ("ClusterService/PlaceMarker", "digest --place-marker"),
     ("ClusterService/GetDigests", "digest"),
+    ("DrillService/WriteCanary", "call DrillService/WriteCanary"),
+    ("DrillService/GetCanary", "call DrillService/GetCanary"),
     ("ClusterService/RaiseLevel", "level raise"),
     ("ClusterService/ListSystemEvents", "journal"),
     ("ClusterService/WatchNotices", "notices --count 1"),

@@ -30,7 +30,7 @@ impl Values {
             "register": REGISTER, "authority": AUTHORITY, "name": DRAFT, "form": "consent", "kind": "other",
             "day": ticket.day, "from": ticket.day, "to": ticket.day,
             "id": "spare", "code": "spare", "person_id": "spare", "principal": "operator/spare",
-            "instance": "table", "column": "accepted", "answers_json": "{}",
+            "instance": "table", "run": "table", "column": "accepted", "answers_json": "{}",
         });
         let words = json!({
             "reason": "Проверка", "text": "Проверка", "subject": "Проверка", "answer": "Проверка",
