@@ -26,8 +26,10 @@ COMPAT := $(TOOLS)/compat-$(COMPAT_VERSION)-$(TYPESCRIPT_VERSION)-$(CSS_TREE_VER
 FIREFOX_VERSIONS := 102 115
 GECKODRIVER_VERSION := 0.33
 FIREFOX_TESTS := test(/^browser::(day|kiosk|compatibility)::/)
-DEB := $(TOOLS)/bin/cargo-deb
-DEB_VERSION := 3.8.0
+PORTABLE := $(CARGO_TARGET_DIR)/portable
+newest = $$(ls -t $(CARGO_TARGET_DIR)/$(1) | head -n 1)
+NODE_DEB = $(call newest,debian/okno_*.deb)
+OFFICE_DEB = $(call newest,debian/okno-office_*.deb)
 # A cargo-nextest in the PATH is used if there is one; .config/nextest.toml names the oldest version that works.
 NEXTEST_VERSION := 0.9.143
 NEXTEST := $(or $(shell command -v cargo-nextest),$(TOOLS)/nextest-$(NEXTEST_VERSION)/bin/cargo-nextest)
@@ -53,7 +55,7 @@ WORKSPACE := --locked --workspace $(FAULTS)
 # example makes a build of programs use the same dependencies as a build of tests.
 TEST_FEATURES := --example version
 # The programs that are packaged.
-SHIPPED := -p okno-node -p okno-ctl -p okno-connectors -p okno-signer -p okno-smev -p okno-emulator -p okno-office
+SHIPPED := -p okno-node -p okno-ctl -p okno-connectors -p okno-signer -p okno-smev -p okno-emulator -p okno-office -p okno-chaos
 # Drills that continuous integration runs: none needs root.
 DRILLS_CI := leader-lost kill-all leader-paused
 
@@ -70,9 +72,10 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(1)/target cargo ins
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
 	setup-test check e2e test-extended check-bucket measure-bucket check-released real-services unused python fuzz browsers firefox
+.PHONY: portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
 
 help: ## list the targets
-	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
+	@grep -E '^[a-z0-9 -]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
 
 env: ## print shell exports: the PATH for the built programs, and the variables for running cargo directly
 	@echo 'export PATH="$(BIN):$$PATH"'
@@ -111,7 +114,7 @@ test: setup-test $(NEXTEST) $(AXE) ## all tests, doctests, two minutes of new si
 	$(BIN)/okno-chaos sim --for 120s --seeds 500
 	$(BIN)/okno-chaos drill $(DRILLS_CI)
 
-test-extended: firefox check-bucket check-deb $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root or outside data: firefox, check-bucket, check-deb, check-released, vectors, real-services
+test-extended: firefox check-bucket check-packages check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root or outside data: firefox, check-bucket, check-packages, check-install, check-released, vectors, real-services
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
@@ -270,17 +273,43 @@ $(AXE): | setup-test
 record: build $(BUF) ## record a release's contract, data and responses, on its commit: make record NAME=<short hash>
 	BUF=$(BUF) BIN=$(BIN) sh scripts/record-release.sh $(NAME)
 
-deb: dist $(DEB) ## build the Debian packages of the node and the office server, in <target>/debian
-	@sh scripts/setup.sh python
-	sh scripts/package.sh $(DIST) $(DEB)
+# These programs have their own compilers, and therefore their own target folder and RocksDB.
+portable: ## build the shipped programs against glibc 2.28, optimised (needs micromamba)
+	@sh scripts/setup.sh
+	@sh scripts/checkout.sh "$(PORTABLE)"
+	CARGO_TARGET_DIR="$(PORTABLE)" ROCKSDB_LIB_DIR="$(CACHE)/rocksdb-portable/$(ROCKSDB_VERSION)" \
+		sh scripts/build-portable.sh $(TOOLS)/portable $(PORTABLE)/programs dist $(SHIPPED) --bins
 
-check-deb: deb ## install the packages in clean Debian roots and check them (as root; needs debootstrap and a mirror)
+packages: deb rpm ## build the packages of the node and the office server in both formats
+
+deb rpm: portable ## build the packages in one format, in <target>/debian or <target>/rpm
+	@sh scripts/setup.sh packages
+	python3 -B scripts/package.py --format $@ $(PORTABLE)/programs $(CARGO_TARGET_DIR)
+
+check-packages: check-deb check-rpm check-systemd check-glibc check-image ## run all checks of the packages (as root; needs a Debian mirror)
+
+check-deb: deb ## install, upgrade and remove the .deb packages in clean Debian roots
 	@sh scripts/setup.sh extended
-	sh scripts/check-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno_*.deb | head -n 1)
-	sh scripts/check-office-deb.sh $$(ls -t $(CARGO_TARGET_DIR)/debian/okno-office_*.deb | head -n 1)
+	sh scripts/packages/check-deb.sh $(NODE_DEB)
+	sh scripts/packages/check-office-deb.sh $(OFFICE_DEB)
 
-$(DEB):
-	$(call cargo-install,$(TOOLS),--no-default-features cargo-deb@$(DEB_VERSION))
+check-rpm: rpm ## install, upgrade and remove the .rpm packages in a clean root, and run the demo there
+	@sh scripts/setup.sh extended
+	sh scripts/packages/check-rpm.sh $(call newest,rpm/okno-[0-9]*.rpm) $(call newest,rpm/okno-office-*.rpm)
+
+check-systemd: deb ## run the packaged units under systemd, with user namespaces disabled
+	@sh scripts/setup.sh extended
+	sh scripts/packages/check-systemd.sh $(NODE_DEB) $(OFFICE_DEB)
+
+check-glibc: deb ## run the packaged programs and the demo on glibc 2.28
+	sh scripts/packages/check-glibc.sh $(TOOLS)/portable $(NODE_DEB) $(OFFICE_DEB)
+
+check-image: deb ## run the steps of the Containerfile in a clean root, and check the result
+	@sh scripts/setup.sh extended
+	sh scripts/packages/check-image.sh $(NODE_DEB)
+
+check-install: setup ## install the last commit with `cargo install --git`, and run the demo without the sources
+	sh scripts/packages/check-install.sh
 
 fmt: ## format the sources
 	cargo fmt --all

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: setup.sh [run|test|python|node|firefox|drills|bench|extended]
+# Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|extended]
 #
 # Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
 # the missing packages. The default group, `run`, has what is needed to build Okno and run the demo.
@@ -126,6 +126,13 @@ for_drills() {
 for_bench() {
     have python3 || missing="$missing python3"
     have etcd || unpacked="$unpacked etcd-server"
+}
+
+for_packages() {
+    have python3 || missing="$missing python3"
+    have dpkg-deb || missing="$missing dpkg"
+    have rpmbuild || missing="$missing rpm"
+    have readelf && have strip || missing="$missing binutils"
 }
 
 for_extended() {

@@ -27,6 +27,8 @@ struct Arguments {
 
 #[derive(Subcommand)]
 enum Command {
+    /// Load the GOST engine and print the version of OpenSSL. Exits with 1 if the engine is missing.
+    Engine,
     /// Create a trial certificate authority with keys, valid and invalid certificates and a signer.toml.
     Trial {
         /// The folder of the authority. An existing authority is left unchanged.
@@ -64,6 +66,10 @@ fn main() -> ExitCode {
 fn run(arguments: Arguments) -> Result<ExitCode> {
     engine::enter()?;
     match arguments.command {
+        Some(Command::Engine) => {
+            println!("{} with the GOST engine", openssl::version::version());
+            Ok(ExitCode::SUCCESS)
+        }
         Some(Command::Trial { dir, revoke, list_days }) => {
             let made = trial::make(&dir)?;
             if revoke.is_some() || list_days.is_some() {
