@@ -1,6 +1,6 @@
-//! What the worker needs from its host: the programs that decode files, and Landlock.
+//! What the worker needs from its host: the programs that decode files, a font, and Landlock.
 
-use std::{env, os::unix::fs::PermissionsExt};
+use std::{env, os::unix::fs::PermissionsExt, path::Path};
 
 /// A program of the distribution that the worker runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -17,12 +17,21 @@ pub const VIPSHEADER: Program = Program { name: "vipsheader", package: "libvips-
 pub const BMPTOPNM: Program = Program { name: "bmptopnm", package: "netpbm" };
 pub const TIFF2RGBA: Program = Program { name: "tiff2rgba", package: "libtiff-tools" };
 
+/// The paths of DejaVu Sans in Debian, RED OS 7, Fedora, Arch and ALT. The sandbox allows reading below `/usr`.
+pub const FONT_PATHS: [&str; 5] = [
+    "/usr/share/fonts/truetype/dejavu/DejaVuSans.ttf",
+    "/usr/share/fonts/dejavu/DejaVuSans.ttf",
+    "/usr/share/fonts/dejavu-sans-fonts/DejaVuSans.ttf",
+    "/usr/share/fonts/TTF/DejaVuSans.ttf",
+    "/usr/share/fonts/ttf/dejavu/DejaVuSans.ttf",
+];
+
 /// Describes each thing that this host lacks for processing scans, for the operator.
 pub fn missing_on_host() -> Vec<String> {
-    missing(&env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into()), has_landlock())
+    missing(&env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into()), &FONT_PATHS, has_landlock())
 }
 
-fn missing(path: &std::ffi::OsStr, has_landlock: bool) -> Vec<String> {
+fn missing(path: &std::ffi::OsStr, fonts: &[&str], has_landlock: bool) -> Vec<String> {
     let is_installed = |program: &Program| {
         let mut files = env::split_paths(path).filter_map(|folder| folder.join(program.name).metadata().ok());
         files.any(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
@@ -36,6 +45,9 @@ fn missing(path: &std::ffi::OsStr, has_landlock: bool) -> Vec<String> {
             )
         })
         .collect();
+    if !fonts.iter().any(|font| Path::new(font).is_file()) {
+        missing.push("the font DejaVu Sans is missing, so official blanks cannot be filled in".into());
+    }
     if !has_landlock {
         missing.push("Landlock is unavailable, so decoders can read whatever the server's user can".into());
     }
@@ -52,14 +64,21 @@ fn has_landlock() -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::missing;
+    use super::{FONT_PATHS, missing};
 
     #[test]
     fn missing_programs_and_landlock_are_named() {
-        assert_eq!(missing("/usr/bin".as_ref(), true), [""; 0]);
-        let all = missing("/nonexistent".as_ref(), false).join("\n");
-        for name in ["vips (package libvips-tools)", "qpdf", "pdftoppm", "bmptopnm", "tiff2rgba", "Landlock"]
-        {
+        assert_eq!(missing("/usr/bin".as_ref(), &FONT_PATHS, true), [""; 0]);
+        let all = missing("/nonexistent".as_ref(), &[], false).join("\n");
+        for name in [
+            "vips (package libvips-tools)",
+            "qpdf",
+            "pdftoppm",
+            "bmptopnm",
+            "tiff2rgba",
+            "DejaVu",
+            "Landlock",
+        ] {
             assert!(all.contains(name), "{name}: {all}");
         }
     }

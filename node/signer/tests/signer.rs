@@ -371,6 +371,8 @@ fn setup_errors_are_reported() {
     assert!(trial.good(check).contains("warning: key `expired`: expired"));
     let (good, output) = trial.run(Command::new(PROGRAM).env("OPENSSL_ENGINES", trial.folder.path()), check);
     assert!(!good && output.contains("apt install libengine-gost-openssl"), "{output}");
+    assert!(trial.good("engine").contains("with the GOST engine"));
+    assert!(!trial.run(Command::new(PROGRAM).env("OPENSSL_ENGINES", trial.folder.path()), "engine").0);
     trial.set("certificate = \"system.pem\"", "certificate = \"smev.pem\"");
     assert!(trial.bad(check).contains("smev.pem is not the certificate of system.key"));
     std::fs::set_permissions(trial.path("esia.key"), std::fs::Permissions::from_mode(0o644)).unwrap();

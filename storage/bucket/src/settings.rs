@@ -16,7 +16,7 @@ section! {
         /// The region that requests are signed for.
         region: String = "us-east-1".to_owned();
         /// The certificate authorities that an `https://` server is checked against.
-        ca: PathBuf = PathBuf::from("/etc/ssl/certs/ca-certificates.crt");
+        ca: PathBuf = okno_pki::files::system_authorities();
         /// The time limit of one request, which carries at most 8 MiB.
         timeout: Duration = Duration::from_secs(30), between(Duration::from_secs(1), Duration::from_secs(600));
         /// An outbound proxy, as `http://host:port`.

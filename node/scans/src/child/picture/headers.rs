@@ -1,14 +1,9 @@
 //! Reads the size, resolution and orientation of PNG, BMP, GIF, WebP and HEIF pictures without decoding them.
 
-use super::{Frame, Layout, failure, raster::Raster, tags};
+use super::{Frame, Layout, failure, raster::Raster, tags, vips};
 use crate::{
     Content, Refusal,
-    child::{
-        Fault,
-        program::{self, MemoryFile, Output},
-        sniff,
-    },
-    host::VIPSHEADER,
+    child::{Fault, program::MemoryFile, sniff},
 };
 
 const INCHES_PER_METRE: f32 = 1_000.0 / 25.4;
@@ -96,7 +91,7 @@ pub fn frames<'a>(bytes: &[u8], file: &MemoryFile, is: Content, most: u32) -> Re
     let is_heif = matches!(is, Content::Heif | Content::Avif);
     let is_lossy = is_heif || (is == Content::Webp && !sniff::contains(bytes, b"VP8L"));
     let read = |index: u32| -> Result<(Frame<'a>, u32), Fault> {
-        let header = program::run(VIPSHEADER, &["-a", &format!("stdin[page={index}]")], file, Output::Piped)?;
+        let header = vips::header(index, file)?;
         let text = String::from_utf8_lossy(&header.output);
         // A value is a number or a fraction, and a description may follow it.
         let field = |name: &str| -> Option<f32> {

@@ -1,13 +1,17 @@
 //! Reads the segments of a JPEG (ITU-T T.81). PDF holds JPEG data as it is, so only irregular framing is corrected.
 
-use super::{Layout, SOURCE, failure, raster::Raster, tags};
+use super::{
+    Layout, failure,
+    raster::Raster,
+    tags,
+    vips::{self, Format},
+};
 use crate::{
     Content, Refusal,
     child::{
         Fault,
-        program::{self, MemoryFile, Output},
+        program::{MemoryFile, Output},
     },
-    host::VIPS,
 };
 use lopdf::{Object, Stream, dictionary};
 
@@ -111,10 +115,8 @@ impl Jpeg {
         // One pixel per block is the cheapest way to read the data, but it may leave the last rows unread.
         let is_shrunk = self.has_end && self.pixels.0.min(self.pixels.1) >= 64;
         let (shrink, to) =
-            if is_shrunk { ("--shrink=8", Output::Piped) } else { ("--shrink=1", Output::Discarded) };
-        let arguments =
-            ["jpegload_source", SOURCE, super::LOSSLESS, shrink, "--access=sequential", "--fail-on=error"];
-        let decoded = program::run(VIPS, &arguments, file, to)?;
+            if is_shrunk { ("shrink=8", Output::Piped) } else { ("shrink=1", Output::Discarded) };
+        let decoded = vips::decode("jpegload", &[shrink], Format::Lossless, file, to)?;
         if !decoded.succeeded() {
             return Err(failure(Content::Jpeg, &decoded).into());
         }

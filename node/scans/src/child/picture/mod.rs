@@ -7,8 +7,9 @@ mod layout;
 mod raster;
 mod tags;
 mod tiff;
+mod vips;
 
-use self::{jpeg::Jpeg, layout::Layout, raster::Raster};
+use self::{jpeg::Jpeg, layout::Layout, raster::Raster, vips::Format};
 use super::{
     Fault, Purpose,
     program::{self, MemoryFile, Outcome, Output},
@@ -28,10 +29,6 @@ const FILE_PIXELS_MAX: u64 = 10_000_000_000;
 const RAW_BYTES_MAX: u64 = 96 << 20;
 /// The shorter side of a page that is shrunk for a thumbnail has at least this many pixels.
 const SHRUNK_PIXELS_MIN: u32 = 300;
-// The names of standard input and output for vips. A transparent picture is laid on white, at any bit depth.
-const SOURCE: &str = "[descriptor=0]";
-const LOSSLESS: &str = ".pnm[strip,background=65535]";
-const LOSSY: &str = ".jpg[strip,background=65535,Q=88,optimize_coding]";
 
 /// A page that is a picture.
 pub struct Picture {
@@ -141,7 +138,7 @@ impl<'a> Pictures<'a> {
             // The first page also proves that the decoder's output is usable.
             self.rasters(&run[..1])?;
             if run.len() > 1 {
-                self.decode(&run[1..], LOSSLESS, Output::Discarded)?;
+                self.decode(&run[1..], Format::Lossless, Output::Discarded)?;
             }
         }
         Ok(self.frames.len() as u32)
@@ -165,7 +162,7 @@ impl<'a> Pictures<'a> {
             {
                 images.push(raster.into_image());
             } else if run[0].is_lossy {
-                images.push(Jpeg::read(&self.decode(run, LOSSY, Output::Piped)?)?.into_image());
+                images.push(Jpeg::read(&self.decode(run, Format::Lossy, Output::Piped)?)?.into_image());
             } else {
                 let is_raw = purpose != Purpose::Document && run[0].bytes() <= RAW_BYTES_MAX;
                 for batch in run.chunks((RAW_BYTES_MAX / run[0].bytes().max(1)).max(1) as usize) {
@@ -188,9 +185,9 @@ impl<'a> Pictures<'a> {
             Content::Png => "stdin[access=sequential]".to_owned(),
             _ => format!("stdin[access=sequential,page={}]", frame.index),
         };
-        let factor = factor.to_string();
+        let (factor, target) = (factor.to_string(), Format::Lossless.target());
         let shrunk =
-            program::run(VIPS, &["shrink", &source, LOSSLESS, &factor, &factor], &self.file, Output::Piped)?;
+            program::run(VIPS, &["shrink", &source, &target, &factor, &factor], &self.file, Output::Piped)?;
         Ok(if shrunk.succeeded() { Raster::read(shrunk.output) } else { None })
     }
 
@@ -200,29 +197,28 @@ impl<'a> Pictures<'a> {
         {
             return Ok(vec![raster?]);
         }
-        let raster = Raster::read(self.decode(run, LOSSLESS, Output::Piped)?);
+        let raster = Raster::read(self.decode(run, Format::Lossless, Output::Piped)?);
         let raster = raster.filter(|raster| (raster.pixels.1 as usize).is_multiple_of(run.len()));
         Ok(raster.ok_or_else(|| unsupported(self.is))?.split(run.len()))
     }
 
     /// Decodes consecutive pages into one picture, with each page below the previous one.
-    fn decode(&self, run: &[Frame<'_>], format: &str, to: Output) -> Result<Vec<u8>, Fault> {
+    fn decode(&self, run: &[Frame<'_>], format: Format, to: Output) -> Result<Vec<u8>, Fault> {
         let plain = run[0].unusual.as_ref().map(tiff::plain).transpose()?;
         let (file, index) = plain.as_ref().map_or((&self.file, run[0].index), |plain| (plain, 0));
-        let (page, count) = (format!("--page={index}"), format!("--n={}", run.len()));
+        let (page, count) = (format!("page={index}"), format!("n={}", run.len()));
         let (loader, pages): (_, &[&str]) = match self.is {
-            Content::Jpeg => ("jpegload_source", &[]),
-            Content::Png => ("pngload_source", &[]),
-            Content::Tiff => ("tiffload_source", &[&page, &count]),
-            Content::Gif => ("gifload_source", &[&page, &count]),
-            Content::Webp => ("webpload_source", &[&page, &count]),
-            _ => ("heifload_source", &[&page]),
+            Content::Jpeg => ("jpegload", &[]),
+            Content::Png => ("pngload", &[]),
+            Content::Tiff => ("tiffload", &[&page, &count]),
+            Content::Gif => ("gifload", &[&page, &count]),
+            Content::Webp => ("webpload", &[&page, &count]),
+            _ => ("heifload", &[&page]),
         };
         let decoded = if self.is == Content::Bmp {
             program::run(BMPTOPNM, &[], file, to)?
         } else {
-            let arguments = [loader, SOURCE, format, "--access=sequential", "--fail-on=error"];
-            program::run(VIPS, &[&arguments, pages].concat(), file, to)?
+            vips::decode(loader, pages, format, file, to)?
         };
         if decoded.succeeded() && !(self.is_checked && decoded.mentions(run[0].signs_of_damage)) {
             Ok(decoded.output)
