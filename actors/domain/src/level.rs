@@ -33,6 +33,8 @@ pub const ACCESS: u32 = 9;
 pub const INTAKE: u32 = 9;
 /// The level that adds retention terms, erasure, files in a bucket and signed checkpoints.
 pub const LIFE_CYCLE: u32 = 9;
+/// The level at which a restored cluster asks external systems again for answers that it may have lost.
+pub const RECOVERY: u32 = 9;
 /// The level that adds the canary records of live drills.
 pub const DRILLS: u32 = 9;
 

@@ -34,7 +34,10 @@ use std::{
 
 mod metrics;
 mod purge;
+mod tables;
 mod threads;
+
+pub use tables::check_table;
 
 const MIB: usize = 1024 * 1024;
 /// Bloom filter bits per key. At about 1 % false positives, looking up a new entity or request rarely reads a

@@ -391,6 +391,7 @@ fn channel_event(event: &channel::Event) -> channel::Event {
         | E::BodiesForgotten { .. }
         | E::Steered { .. }
         | E::Accounted(_)
+        | E::Reviewed(_)
         | E::Remembered { .. }
         | E::Polled(_) => {}
     }

@@ -33,6 +33,7 @@ pub fn records() -> Vec<Record> {
         files: files.clone(),
         heard: vec![9],
         postponed: 2,
+        doubted: false,
     };
     let message = Arc::new(Outgoing {
         sequence: 5,

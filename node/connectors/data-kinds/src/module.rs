@@ -76,6 +76,8 @@ pub(crate) struct ConnectorSpec {
     pub respond: Option<String>,
     pub local: Option<Local>,
     pub feed: bool,
+    /// True if a request changes nothing at the authority, so that a restored cluster may send it again.
+    pub repeatable: bool,
     /// Kind-specific parameters for templates that several kinds share, available as `with`.
     pub with: toml::Table,
     /// Sample fields for `module try`.
