@@ -223,9 +223,22 @@ impl Backend {
         workstation: &str,
         timeout: Duration,
     ) -> CallResult {
+        let node = Principal { kind: "node".to_owned(), id: self.node_id.to_string() };
+        self.internal_command_as(node, target, command, workstation, timeout).await
+    }
+
+    /// Like [`Self::internal_command`], for a principal that stands for a task of the node.
+    pub async fn internal_command_as(
+        &self,
+        principal: Principal,
+        target: EntityRef,
+        command: AnyCommand,
+        workstation: &str,
+        timeout: Duration,
+    ) -> CallResult {
         let request_id = self.query.request_id();
         let call = Call {
-            principal: Principal { kind: "node".to_owned(), id: self.node_id.to_string() },
+            principal,
             workstation: workstation.to_owned(),
             request_id,
             attempt: 1,

@@ -44,7 +44,10 @@ impl Channel {
             turn.put(doubted, Move::Doubted);
         }
         let left = rest.count();
-        turn.events.push(Event::Reviewed(Review { generation, sequence: if left == 0 { FINISHED } else { sequence } }));
+        turn.events.push(Event::Reviewed(Review {
+            generation,
+            sequence: if left == 0 { FINISHED } else { sequence },
+        }));
         let number = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
         Ok(turn.finish(Reply::Moved { count: number(count), left: number(left) }))
     }

@@ -406,8 +406,15 @@ fn begin_job<H: Handler>(runner: &Runner<H>, delivery: v1::Delivery) -> Job {
     let (id, token) = (delivery.message_id.clone(), delivery.token.clone());
     let (handler, finished) = (runner.handler.clone(), runner.finished.clone());
     let left = delivery.left.clone().map(|body| (delivery.outside_id.clone(), body));
-    let work = Work { progress, cancelled: cancelled.clone(), alias: None, token: token.clone(), left, doubted: delivery.doubted }
-        .with_alias(&delivery.case, &delivery.case_alias);
+    let work = Work {
+        progress,
+        cancelled: cancelled.clone(),
+        alias: None,
+        token: token.clone(),
+        left,
+        doubted: delivery.doubted,
+    }
+    .with_alias(&delivery.case, &delivery.case_alias);
     let stopped = cancelled.clone();
     tokio::spawn(async move {
         let job = AssertUnwindSafe(handler.handle(Message::of(delivery), work)).catch_unwind();

@@ -1,5 +1,6 @@
 //! Connects `okno_ops::backup` to this node: implements the traits that it requires, and starts its threads.
 
+use super::backup_software;
 use crate::settings::Settings;
 use okno_api::{
     features::files::store::{self, BlobStore, Retained},
@@ -11,6 +12,7 @@ use okno_ops::backup::{
     BackupError,
     archive::{LogSource, Position},
     files::copy::FileSource,
+    software::{LEFT_OUT, SETTINGS},
     take::{BackupInfo, Source},
     tasks::{self, BackupAlarm, Figures, MemberView, Targets},
 };
@@ -30,6 +32,8 @@ use uuid::Uuid;
 
 /// The file in the data directory that receives the effective settings, so that a backup can include them.
 const SETTINGS_FILE: &str = "backup-settings.toml";
+/// The file in the data directory that lists what this node's last backup left out.
+const LEFT_OUT_FILE: &str = "backup-left-out.txt";
 
 /// Gives the backup code access to this node's data, cluster status and alarms.
 pub struct BackupSource {
@@ -93,9 +97,9 @@ pub fn start(backups: &Arc<Backups>) -> std::io::Result<()> {
 }
 
 impl BackupSource {
-    /// Writes the effective settings unless the file has them, because a backup to another target may be reading it.
-    fn write_settings(&self, path: &Path) -> std::io::Result<()> {
-        let (_writing, text) = (self.writing_settings.lock(), self.settings.to_toml());
+    /// Writes a text unless the file has it, because a backup to another target may be reading it.
+    fn write_text(&self, path: &Path, text: &str) -> std::io::Result<()> {
+        let _writing = self.writing_settings.lock();
         if std::fs::read(path).is_ok_and(|found| found == text.as_bytes()) {
             Ok(())
         } else {
@@ -178,28 +182,20 @@ impl tasks::Node for BackupSource {
     }
 
     fn info(&self) -> BackupInfo {
-        let mut software = Vec::new();
-        if let Ok(program) = std::env::current_exe() {
-            let tool = program.with_file_name("oknoctl");
-            software.push(("okno".to_owned(), program));
-            software.push(("oknoctl".to_owned(), tool));
-        }
-        let written = self.data().join(SETTINGS_FILE);
-        match self.write_settings(&written) {
-            Ok(()) => software.push(("okno.toml".to_owned(), written)),
-            Err(error) => tracing::warn!(%error, "settings are not in the backup"),
-        }
-        for path in &self.settings.backup.more_files {
-            let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-            software.push((name, path.clone()));
-        }
-        software.retain(|(name, path)| {
-            let exists = path.is_file();
-            if !exists {
-                tracing::warn!(name, path = %path.display(), "not there, and not in the backup");
+        let collected =
+            backup_software::collect(&self.settings, &std::env::current_exe().unwrap_or_default());
+        let texts = [
+            (SETTINGS, SETTINGS_FILE, self.settings.to_toml()),
+            (LEFT_OUT, LEFT_OUT_FILE, collected.left_out_text()),
+        ];
+        let mut software = collected.files;
+        for (name, file, text) in texts {
+            let path = self.data().join(file);
+            match self.write_text(&path, &text) {
+                Ok(()) => software.push((name.to_owned(), path)),
+                Err(error) => tracing::warn!(name, %error, "a file is not in the backup"),
             }
-            exists
-        });
+        }
         BackupInfo {
             cluster_name: self.settings.cluster.name.clone(),
             generation: tasks::Node::generation(self),

@@ -1,6 +1,8 @@
 //! The background tasks of a node. Each task has one responsibility and runs until the node stops.
 
 pub mod access_alarm;
+pub mod after_restore;
+mod backup_software;
 pub mod backups;
 pub mod case_migration;
 pub mod cluster_key;

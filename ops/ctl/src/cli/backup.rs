@@ -3,6 +3,7 @@
 
 use super::{
     Failure, Session,
+    backup_extract::{self, ExtractArgs},
     bucket::BucketArgs,
     output::{self, Format, key_values, table, timestamp},
     progress::Bar,
@@ -52,6 +53,8 @@ pub enum BackupCommand {
     /// Verify a backup and the log archived after it: read every byte, open the snapshot, and recompute the
     /// hash chain and digest
     Verify(VerifyArgs),
+    /// Write the programs, settings and modules of a backup to an empty directory, and name the secrets that it lacks
+    Extract(ExtractArgs),
     /// Reread every stored byte of a target (no key needed) and record any damage on the target, where the
     /// nodes pick it up
     Scrub(TargetArgs),
@@ -73,7 +76,7 @@ pub struct TargetArgs {
 }
 
 impl TargetArgs {
-    fn folder(&self) -> Result<Folder, Failure> {
+    pub fn folder(&self) -> Result<Folder, Failure> {
         Ok(self.bucket.open(&self.target)?.choose(self.of)?)
     }
 }
@@ -133,6 +136,7 @@ pub fn offline(command: &BackupCommand, format: Format) -> Option<Result<(), Fai
             Some(list_target(&TargetArgs { target: target.clone(), of: *of, bucket: bucket.clone() }, format))
         }
         BackupCommand::Verify(args) => Some(verify_one(args, format)),
+        BackupCommand::Extract(args) => Some(backup_extract::run(args, format)),
         BackupCommand::Scrub(place) => Some(scrub_target(place, format)),
         BackupCommand::Prune(args) => Some(prune_target(args, format)),
         BackupCommand::Now | BackupCommand::MissingFiles | BackupCommand::List { target: None, .. } => None,
@@ -150,6 +154,7 @@ pub async fn run(session: &Session, command: BackupCommand) -> Result<(), Failur
         }
         BackupCommand::Init { .. }
         | BackupCommand::Verify(_)
+        | BackupCommand::Extract(_)
         | BackupCommand::Scrub(_)
         | BackupCommand::Prune(_) => Ok(()),
     }
@@ -196,7 +201,15 @@ fn details(backup: &Backup) -> String {
         ("cluster", format!("{}, generation {}", backup.cluster, backup.generation)),
         ("up to entry", format!("{} (term {})", backup.index, backup.term)),
         ("up to", timestamp(backup.cluster_time.as_ref())),
-        ("digest", backup.digest.clone()),
+        (
+            "digest",
+            if backup.digest.is_empty() {
+                "none: only the changes were read"
+            } else {
+                backup.digest.as_str()
+            }
+            .to_owned(),
+        ),
         ("bytes", format!("{}, {} of them new", backup.bytes, backup.new_bytes)),
         ("encrypted", if backup.encrypted { "yes" } else { "NO" }.to_owned()),
         ("seconds", format!("{:.1}", backup.seconds)),
@@ -304,7 +317,7 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
 
 /// Returns the id of the newest backup, even if it is unreadable, so that a damaged backup is never silently
 /// skipped.
-fn newest(folder: &Folder) -> Result<String, Failure> {
+pub fn newest(folder: &Folder) -> Result<String, Failure> {
     let last = manifest::list(folder)?.pop();
     last.map(|(id, _)| id).ok_or_else(|| Failure::Broken("there is no backup".to_owned()))
 }

@@ -201,11 +201,14 @@ pub async fn resolve_case_id(session: &Session, case: String) -> Result<String, 
         filter: Some(CaseFilter { by: Some(case_filter::By::Number(case.clone())) }),
         ..ListCasesRequest::default()
     };
-    // If no case has this number, return the input unchanged, so that the next call fails with the cluster's
-    // "no such case" error.
     let mut found = session.call(request).await?;
     let erased = Some(found.erased_id).filter(|id| !id.is_empty());
-    Ok(found.cases.pop().map(|found| found.case_id).or(erased).unwrap_or(case))
+    found.cases.pop().map(|found| found.case_id).or(erased).ok_or_else(|| {
+        Failure::Broken(format!(
+            "no case that you may see has the number {case}; if the cluster was restored, look for it in dropped.csv in a node's \
+             data directory"
+        ))
+    })
 }
 
 async fn open(session: &Session, args: OpenArgs) -> Result<(), Failure> {

@@ -115,6 +115,7 @@ fn the_agreed_commands_are_there() {
         "backup list",
         "backup list --target /mnt/b --of 0190b5f0-0000-7000-8000-000000000001",
         "backup verify --target /mnt/b 20261122T021500Z-812 --identity key --scratch /tmp",
+        "backup extract --target /mnt/b 20261122T021500Z-812 --identity key --to /tmp/kit",
         "backup prune --target /mnt/b --keep-daily 14 --dry-run",
         "restore --from /mnt/b --members 1=a:1,2=b:2 --to 1=/d --until 2026-11-22T08:30:00+07:00",
         "restore --from /mnt/b --members 1=a:1 --to 1=/d --until 812 --backup ID --identity key",

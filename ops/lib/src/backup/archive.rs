@@ -135,6 +135,12 @@ pub fn segments(folder: &Folder, generation: u64) -> Result<Vec<SegmentName>, Ba
     Ok(list(folder, generation, 0)?.0)
 }
 
+/// Returns all of a generation's segments, including those that lie within a longer one.
+pub fn all_segments(folder: &Folder, generation: u64) -> Result<Vec<SegmentName>, BackupError> {
+    let (current, outdated) = list(folder, generation, 0)?;
+    Ok([outdated, current].concat())
+}
+
 /// Returns the last segment. `known` is the first index of a segment that was seen earlier, or 0. It spares listing
 /// the older ones, of which a year has a hundred thousand.
 pub fn last_segment(

@@ -77,6 +77,21 @@ pub fn next(from: &Folder, restored: u64) -> Result<Claimed, BackupError> {
     Ok(Claimed { generation: (highest / STEP + 1) * STEP, unrecorded: true })
 }
 
+/// Returns the clusters that were restored from the target and have stored nothing on it, newest first, each with the
+/// entry up to which it was restored. Their other hosts may still have to be restored.
+pub fn unstarted(from: &Folder) -> Result<Vec<(Uuid, u64)>, BackupError> {
+    let target = Target::of(from);
+    let (medium, claims, started) = (target.medium(), target.root().join(CLAIMS), target.clusters()?);
+    let mut found = Vec::new();
+    for cluster in medium.names(&claims)?.iter().filter_map(|name| Uuid::try_parse(name).ok()) {
+        if !started.contains(&cluster) {
+            found.extend(read(medium, &claims.join(cluster.to_string()))?.map(|claimed| (claimed, cluster)));
+        }
+    }
+    found.sort();
+    Ok(found.into_iter().rev().map(|((_, index), cluster)| (cluster, index)).collect())
+}
+
 fn check_same_index(
     (generation, made_of): (u64, u64),
     cluster: Uuid,
@@ -86,7 +101,7 @@ fn check_same_index(
         return Ok(Claimed { generation, unrecorded: false });
     }
     Err(BackupError::Refused(format!(
-        "cluster {cluster} was restored up to entry {made_of} before, now it would be {index}: leave out --new-cluster to \
+        "cluster {cluster} was restored up to entry {made_of} before, now it would be {index}: give --new-cluster another id to \
          make another cluster, or restore up to the same entry with --until {made_of}"
     )))
 }

@@ -28,11 +28,15 @@ use uuid::Uuid;
 pub const RECORDS_MAX: usize = 1_000;
 /// The name of the directory of [`Pending`] in a data directory.
 pub const PENDING: &str = "erase-again";
+/// The name of the file of [`Pending::withdrawals`].
+pub(super) const WITHDRAWALS: &str = "withdrawals";
 const FOLDER: &str = "erasures";
 const ORIGIN: &str = "origin";
 /// The newest format that this binary writes and reads.
 const FORMAT: u32 = 1;
 const FILE_BYTES_MAX: u64 = 8 * 1024 * 1024;
+/// The maximum size of a file that [`read`] accepts. It fits the withdrawal of every right in the largest directory.
+const LOCAL_BYTES_MAX: u64 = 256 * 1024 * 1024;
 
 /// One erased record.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -79,6 +83,16 @@ fn decode<T: for<'a> Deserialize<'a>>(path: &Path, bytes: &[u8]) -> Result<T, Ba
         return Err(BackupError::Newer { place, found: file.format, known: FORMAT });
     }
     serde_json::from_value(file.content).map_err(|error| damaged(&error.to_string()))
+}
+
+/// Writes a local file durably, in the ledger's checksummed format.
+pub(super) fn write(path: &Path, content: impl Serialize) -> Result<(), BackupError> {
+    Medium::Directory.write(path, &encode(content))
+}
+
+/// Reads a file that [`write()`] made. Returns `None` if it is missing.
+pub(super) fn read<T: for<'a> Deserialize<'a>>(path: &Path) -> Result<Option<T>, BackupError> {
+    Medium::Directory.read(path, LOCAL_BYTES_MAX)?.map(|bytes| decode(path, &bytes)).transpose()
 }
 
 fn range(name: &str) -> Option<(u64, u64)> {
@@ -154,7 +168,7 @@ pub struct Origin {
     pub has_ledger: bool,
 }
 
-/// The erasures that a node must repeat before it serves. The directory exists until it has.
+/// The erasures and withdrawals that a node must repeat before it serves. The directory exists until it has.
 #[derive(Debug, Clone)]
 pub struct Pending {
     directory: PathBuf,
@@ -207,6 +221,12 @@ impl Pending {
     pub fn records(&self, file: &str) -> Result<Vec<Erased>, BackupError> {
         let path = self.directory.join(file);
         decode(&path, &Medium::Directory.read(&path, FILE_BYTES_MAX)?.unwrap_or_default())
+    }
+
+    /// Returns the commands that withdraw again the access that was withdrawn after the restored moment. This crate does
+    /// not interpret them.
+    pub fn withdrawals(&self) -> Result<Vec<serde_json::Value>, BackupError> {
+        Ok(read(&self.directory.join(WITHDRAWALS))?.unwrap_or_default())
     }
 
     /// Counts the pending records by the cluster that erased them.

@@ -8,7 +8,9 @@ use std::path::Path;
 use uuid::Uuid;
 
 /// The newest manifest format that this binary writes and reads.
-pub const FORMAT: u32 = 1;
+pub const FORMAT: u32 = 2;
+/// The format of earlier releases, which differs only in always having a digest. A manifest with a digest uses it.
+pub const FORMAT_WITH_DIGEST: u32 = 1;
 pub const FILE: &str = "manifest.json";
 pub const SUM: &str = "manifest.sha256";
 /// Marks the files of the audit trail among [`Manifest::software`]. Older releases refuse a manifest with another
@@ -60,7 +62,8 @@ pub struct Manifest {
     pub term: u64,
     /// Hash chain at `index`, hexadecimal.
     pub chain: String,
-    /// The digest of all replicated rows, recomputed from the checkpoint, in hexadecimal.
+    /// The digest of all replicated rows, recomputed from the checkpoint, in hexadecimal. It is empty if
+    /// the backup did not read all rows.
     pub digest: String,
     /// Replicated time at `index`.
     pub time_ms: i64,
@@ -175,7 +178,11 @@ impl Manifest {
                 return Err(format!("has no SHA-256 of {:?}", file.name));
             }
         }
-        if !hexadecimal(&self.chain) || !hexadecimal(&self.digest) || !hexadecimal(&self.genesis) {
+        let without_digest = self.digest.is_empty() && self.format > FORMAT_WITH_DIGEST;
+        if !hexadecimal(&self.chain)
+            || !(without_digest || hexadecimal(&self.digest))
+            || !hexadecimal(&self.genesis)
+        {
             return Err("has no hash chain or digest".to_owned());
         }
         if self.recipients_name.is_empty() || !self.recipients_name.bytes().all(|b| b.is_ascii_alphanumeric())

@@ -31,6 +31,13 @@ pub struct Stat {
     pub modified_ms: i64,
 }
 
+impl Stat {
+    fn of(file: &fs::Metadata) -> Self {
+        let since = file.modified().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
+        Self { size: file.len(), modified_ms: since.map_or(0, |since| since.as_millis() as i64) }
+    }
+}
+
 /// The size of a stored file, and a reader of its bytes.
 pub type Opened = (u64, Box<dyn Read>);
 
@@ -99,10 +106,7 @@ impl Medium {
     /// Returns `None` if the file is missing. In a directory, a file that cannot be examined counts as missing.
     pub fn stat(&self, path: &Path) -> Result<Option<Stat>, BackupError> {
         match self {
-            Self::Directory => Ok(path.metadata().ok().filter(fs::Metadata::is_file).map(|found| {
-                let since = found.modified().ok().and_then(|at| at.duration_since(UNIX_EPOCH).ok());
-                Stat { size: found.len(), modified_ms: since.map_or(0, |since| since.as_millis() as i64) }
-            })),
+            Self::Directory => Ok(path.metadata().ok().filter(fs::Metadata::is_file).as_ref().map(Stat::of)),
             Self::Bucket(bucket) => {
                 let found = bucket.stat(&key(bucket, path)).map_err(BackupError::bucket(path))?;
                 Ok(found.map(|object| Stat { size: object.size, modified_ms: object.modified_ms }))
@@ -135,13 +139,18 @@ impl Medium {
 
     /// Returns the sizes of all files in a folder and its subfolders, by path.
     pub fn sizes(&self, folder: &Path) -> Result<BTreeMap<PathBuf, u64>, BackupError> {
-        let mut sizes = BTreeMap::new();
+        Ok(self.stats(folder)?.into_iter().map(|(path, found)| (path, found.size)).collect())
+    }
+
+    /// Returns the sizes and times of all files in a folder and its subfolders, by path.
+    pub fn stats(&self, folder: &Path) -> Result<BTreeMap<PathBuf, Stat>, BackupError> {
+        let mut stats = BTreeMap::new();
         match self {
             Self::Directory => {
                 for path in target::names(folder)?.into_iter().map(|name| folder.join(name)) {
                     match path.metadata() {
-                        Ok(found) if found.is_dir() => sizes.extend(self.sizes(&path)?),
-                        Ok(found) => drop(sizes.insert(path, found.len())),
+                        Ok(found) if found.is_dir() => stats.extend(self.stats(&path)?),
+                        Ok(found) => drop(stats.insert(path, Stat::of(&found))),
                         // The file was removed after it was listed.
                         Err(_) => {}
                     }
@@ -151,10 +160,12 @@ impl Medium {
                 let found =
                     bucket.list(&prefix(bucket, folder), None, false).map_err(BackupError::bucket(folder))?;
                 let root = PathBuf::from(bucket.url());
-                sizes.extend(found.objects.into_iter().map(|object| (root.join(object.key), object.size)));
+                stats.extend(found.objects.into_iter().map(|object| {
+                    (root.join(object.key), Stat { size: object.size, modified_ms: object.modified_ms })
+                }));
             }
         }
-        Ok(sizes)
+        Ok(stats)
     }
 
     /// Creates a folder if it is missing. A bucket needs no folders.

@@ -8,12 +8,14 @@
 //! - [`crypt`]: encryption in the age format.
 //! - [`throttle`]: I/O rate limiting.
 //! - [`objects`]: content-addressed files shared between backups.
-//! - [`take`]: creating a backup.
+//! - [`take`]: creating a backup; `known` spares it reading what has not changed.
+//! - [`software`]: the programs, settings and modules in a backup.
 //! - [`archive`]: the log between backups.
 //! - [`retention`]: deciding what to delete.
 //! - [`verify`]: a full check of one backup.
 //! - [`scrub`]: a periodic check of all stored bytes that needs no key.
 //! - [`restore`]: creating the data directories of a new cluster; [`member`] is its last step.
+//! - [`dropped`]: the history that a restore to an earlier moment leaves behind.
 //! - [`generation`]: numbering the clusters that share a history.
 //! - [`ledger`]: the erased records, which a restored cluster erases again.
 //! - [`files`]: scans and forms, which are stored outside the Raft log.
@@ -25,8 +27,10 @@
 
 pub mod archive;
 pub mod crypt;
+pub mod dropped;
 pub mod files;
 pub mod generation;
+mod known;
 pub mod ledger;
 mod lock;
 pub mod manifest;
@@ -37,6 +41,7 @@ pub mod restore;
 pub mod retention;
 pub mod scrub;
 pub mod settings;
+pub mod software;
 pub mod take;
 pub mod target;
 pub mod tasks;

@@ -2,8 +2,8 @@
 //! target only once.
 //!
 //! RocksDB's table files are immutable, so each backup adds only the new ones. An existing object is reread
-//! before a new backup depends on it. Corruption is thus found and fixed while the node still has the
-//! original.
+//! before a new backup depends on it, unless the node knows it to be intact (`known`). A damaged one is written
+//! again while the node still has the original.
 
 use super::{
     BackupError, Observer, Phase,

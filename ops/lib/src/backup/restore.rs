@@ -12,6 +12,7 @@ use super::{
     BackupError, Observer, Phase,
     archive::{self, Archived},
     crypt::Identities,
+    dropped::{self, Review},
     files::referenced,
     generation,
     ledger::{Ledger, Origin, PENDING, Pending},
@@ -128,16 +129,22 @@ pub struct Restored {
 }
 
 pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, BackupError> {
-    run(plan, observer, false)
+    run(plan, observer, false, None)
 }
 
 /// Like [`restore`], but writes nothing to the target. It claims no generation, so the nodes must never do real work. It
 /// takes no lock, so it delays no backup, and it fails if its backup is pruned meanwhile.
 pub fn rehearse(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, BackupError> {
-    run(plan, observer, true)
+    run(plan, observer, true, None)
 }
 
-fn run(plan: &Plan<'_>, observer: &dyn Observer, rehearsal: bool) -> Result<Restored, BackupError> {
+/// Restores or rehearses. `review` is called if the target holds entries after the restored one.
+pub fn run(
+    plan: &Plan<'_>,
+    observer: &dyn Observer,
+    rehearsal: bool,
+    review: Option<&mut Review<'_>>,
+) -> Result<Restored, BackupError> {
     check_members(plan)?;
     for (_, directory) in &plan.into {
         check_empty(directory)?;
@@ -157,6 +164,9 @@ fn run(plan: &Plan<'_>, observer: &dyn Observer, rehearsal: bool) -> Result<Rest
     }
     let work = first.join(WORK);
     let restored = prepare(plan, &manifest, &work, observer, rehearsal).and_then(|restored| {
+        if let Some(review) = review {
+            dropped::review(plan, (manifest.generation, restored.index), &work, review, observer)?;
+        }
         let erasures = finish(plan, &manifest, &restored, &work, observer)?;
         Ok(Restored { erasures, ..restored })
     });
@@ -328,7 +338,10 @@ fn replay(
     Ok(reached)
 }
 
-fn apply(state: &mut StateStore, entries: &[okno_storage::log::LogEntry]) -> Result<(), BackupError> {
+pub(super) fn apply(
+    state: &mut StateStore,
+    entries: &[okno_storage::log::LogEntry],
+) -> Result<(), BackupError> {
     let mut rest = entries;
     while !rest.is_empty() {
         let slice = &rest[..rest.len().min(BATCH_ENTRIES)];
@@ -388,6 +401,7 @@ fn finish(
         if has_trail {
             rename_durably(&directory.join(WORK).join(TRAIL), &directory.join(TRAIL))?;
         }
+        dropped::install(&directory.join(WORK), directory)?;
         rename_durably(&directory.join(WORK).join(PENDING), &directory.join(PENDING))?;
         member::install(directory, &directory.join(WORK), *node_id, &first)?;
     }

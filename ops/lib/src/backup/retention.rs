@@ -14,6 +14,9 @@ use super::{
 use jiff::{Timestamp, tz::TimeZone};
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The file that stays in the archive of a generation without backups.
+const PRUNED: &str = "pruned";
+
 /// The number of recent, daily, weekly and monthly backups to retain. Days, weeks and months are in UTC.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Policy {
@@ -195,8 +198,8 @@ fn remove_objects(
     Ok(())
 }
 
-/// Deletes the segments that end at or before the oldest remaining backup of their generation, since no
-/// restore can use them.
+/// Deletes the segments that end at or before the oldest remaining backup of their generation, and all
+/// those of a generation without a backup, since no restore can use them.
 fn remove_segments(
     folder: &Folder,
     needed: &[&Manifest],
@@ -210,11 +213,15 @@ fn remove_segments(
         *index = manifest.index.min(*index);
     }
     for generation in archive::generations(folder)? {
-        // A generation without a backup has no starting point to compare with, so its segments are left
-        // alone.
-        let Some(oldest) = oldest.get(&generation) else { continue };
-        let path = folder.archive(generation);
-        for name in archive::segments(folder, generation)?.iter().filter(|name| name.to <= *oldest) {
+        let (path, oldest) = (folder.archive(generation), oldest.get(&generation).copied());
+        let mut useless = archive::all_segments(folder, generation)?;
+        useless.retain(|name| oldest.is_none_or(|oldest| name.to <= oldest));
+        if oldest.is_none() && !useless.is_empty() && !dry_run {
+            // A bucket has no empty folders, and a restore must still see that this generation has issued case numbers.
+            observer.step("generation marked")?;
+            folder.medium().write(&path.join(PRUNED), b"")?;
+        }
+        for name in useless {
             observer.step("segment removed")?;
             let path = path.join(name.text());
             pruned.bytes += folder.medium().stat(&path)?.map_or(0, |found| found.size);

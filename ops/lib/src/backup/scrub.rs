@@ -88,6 +88,11 @@ impl Damage {
 }
 
 impl ScrubRecord {
+    /// Returns true if the scrub found this object damaged, or found more damaged objects than it could name.
+    pub(super) fn suspects(&self, folder: &Folder, object: &Path) -> bool {
+        self.places.len() >= LISTED_MAX || self.places.iter().any(|place| folder.path().join(place) == object)
+    }
+
     /// Returns a one-line description of the damage for an alarm, or `None` if nothing is damaged.
     pub fn alarm_text(&self) -> Option<String> {
         let first = self.named.first()?;

@@ -39,8 +39,9 @@ section! {
         keep_weekly: usize ["weeks"] = Policy::default().weekly;
         /// Number of months for which each month's newest backup is kept.
         keep_monthly: usize ["months"] = Policy::default().monthly;
-        /// Additional files to include in each backup, besides the programs and settings. Do not list keys,
-        /// because anyone who can read a backup would get them.
+        /// Additional files and directories to include in each backup. The programs, settings and modules of the node
+        /// and its connectors are found without it. Keys and passwords are left out, unless they are listed here one by one
+        /// and the backup is encrypted.
         more_files: Vec<PathBuf> = Vec::new();
         /// A bucket for backups, instead of the directory or in addition to it. It is initialized with `oknoctl backup
         /// init` too, and gets backups and a log archive of its own.

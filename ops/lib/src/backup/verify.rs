@@ -173,7 +173,11 @@ pub fn check_against_manifest(
     observer.step("digest")?;
     observer.progress(Phase::Digest, 0, 0);
     let progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Digest, done: 0, total: 0 };
-    check("digest", hex::encode(snapshot.digest(progress)?), manifest.digest.clone())?;
+    // This reads every row and checks its block, also if the manifest has no digest to compare.
+    let digest = hex::encode(snapshot.digest(progress)?);
+    if !manifest.digest.is_empty() {
+        check("digest", digest, manifest.digest.clone())?;
+    }
     let genesis = hex::decode(&manifest.genesis).ok().and_then(|bytes| bytes.try_into().ok());
     let genesis =
         genesis.ok_or_else(|| BackupError::damaged(&location, "has no beginning of the hash chain"))?;

@@ -1,9 +1,10 @@
 //! Repeats the ledger's erasures after a restore or recovery, by ordinary commits, and purges this node's disk. The node
-//! serves no client and takes no backup until that is done.
+//! serves no client and takes no backup until that is done, and with it the steps of [`after_restore`].
 //!
 //! Each node works through its own list, so none depends on another's. Erasing an erased record changes nothing, so the
 //! work can also start over after a crash.
 
+use crate::tasks::after_restore::{self, Withdrawal};
 use futures::{StreamExt, TryStreamExt, stream};
 use okno_api::{failure::Failure, node_backend::NodeBackend};
 use okno_cluster::api::Proposer;
@@ -62,6 +63,9 @@ pub struct Repeat {
     /// True once any ledger has been read.
     has_ledger: bool,
     failed_purges: u32,
+    /// True once access is withdrawn again, and (`asked`) once no channel has to ask again.
+    withdrawn: bool,
+    asked: bool,
     /// Cancelled when the node may serve.
     done: CancellationToken,
 }
@@ -120,7 +124,7 @@ impl Repeat {
         let sources: Vec<_> = places.into_iter().map(|place| Source { place, opening: None }).collect();
         // A node without a target has no ledger to wait for.
         let has_ledger = pending.origin.has_ledger || sources.is_empty();
-        Self { backend, pending, sources, has_ledger, failed_purges: 0, done }
+        Self { backend, pending, sources, has_ledger, failed_purges: 0, withdrawn: false, asked: false, done }
     }
 
     /// Works until the erasures are repeated or the node stops.
@@ -139,7 +143,8 @@ impl Repeat {
         let warn = async {
             tokio::time::sleep(ALARM_AFTER).await;
             loop {
-                let reason = format!("erasures from before the restore are pending: {}", state.lock());
+                let reason =
+                    format!("erasures or withdrawals from before the restore are pending: {}", state.lock());
                 alarms.set(kinds::ERASURES_PENDING, Some(reason));
                 tokio::time::sleep(RETRY_AFTER).await;
             }
@@ -150,6 +155,53 @@ impl Repeat {
             () = warn => {}
         }
         alarms.clear(kinds::ERASURES_PENDING);
+        if !self.asked {
+            stop.run_until_cancelled(self.ask_later()).await;
+        }
+    }
+
+    /// Asks again once the operator has raised the feature level. The node serves meanwhile.
+    async fn ask_later(&mut self) {
+        tracing::warn!("authorities are asked again for lost answers only after `oknoctl level raise`");
+        while !self.asked || self.finish().await.is_err() {
+            tokio::time::sleep(RETRY_AFTER).await;
+            if let Err(reason) = self.ask_again().await {
+                tracing::debug!(reason, "lost answers are not asked for again yet");
+            }
+        }
+    }
+
+    async fn ask_again(&mut self) -> Result<(), String> {
+        let (backend, restored) = (&self.backend, self.pending.origin.index);
+        if self.asked {
+            return Ok(());
+        }
+        self.asked = if level::allows(backend.platform.level(), level::RECOVERY) {
+            after_restore::ask_again(backend, restored).await.map(|()| true)?
+        } else {
+            !after_restore::channels(backend, restored)?.iter().any(|(_, waits)| *waits)
+        };
+        Ok(())
+    }
+
+    async fn withdraw_again(&mut self) -> Result<(), String> {
+        if self.withdrawn {
+            return Ok(());
+        }
+        let pending = self.pending.clone();
+        let withdrawals = blocking(move || pending.withdrawals()).await?.into_iter().map(Withdrawal::parse);
+        let withdrawals = withdrawals.collect::<Result<Vec<_>, _>>()?;
+        if !withdrawals.iter().all(|one| level::allows(self.backend.platform.level(), one.level())) {
+            self.ensure_level().await?;
+        }
+        after_restore::withdraw(&self.backend, withdrawals, self.pending.origin.index).await?;
+        self.withdrawn = true;
+        Ok(())
+    }
+
+    async fn finish(&self) -> Result<(), String> {
+        let pending = self.pending.clone();
+        blocking(move || pending.finish()).await
     }
 
     async fn attempt(&mut self) -> Result<(), String> {
@@ -168,6 +220,8 @@ impl Repeat {
         // First erasures go before earlier repetitions of them, because only they have the ground.
         self.erase_all(false).await?;
         self.erase_all(true).await?;
+        self.withdraw_again().await?;
+        self.ask_again().await?;
         self.redact().await?;
         // A backup also holds the bytes of records that were erased before it, until the purge after it.
         if let Err(reason) = self.purge().await {
@@ -185,8 +239,7 @@ impl Repeat {
         if !unavailable.is_empty() {
             tracing::warn!(reason = unread(), "a backup target's erasures were not compared");
         }
-        let pending = self.pending.clone();
-        blocking(move || pending.finish()).await
+        if self.asked { self.finish().await } else { Ok(()) }
     }
 
     fn read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T, String> {

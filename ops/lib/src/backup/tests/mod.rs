@@ -474,7 +474,7 @@ fn missing_foreign_newer_and_unreadable_backups_are_told_apart() {
         fs::write(path.join(manifest::SUM), sum).expect("written");
         error_text(fixture.verify(&manifest.id))
     };
-    assert!(rewrite(&|m| m.format = 2).contains("format 2, this program knows formats up to 1"));
+    assert!(rewrite(&|m| m.format = 3).contains("format 3, this program knows formats up to 2"));
     assert!(rewrite(&|m| m.cluster = Uuid::from_u128(9)).contains("lies under cluster"));
     assert!(rewrite(&|m| m.index += 1).contains("index of the data"));
     assert!(rewrite(&|m| m.digest = "00".repeat(32)).contains("digest of the data"));
