@@ -1906,6 +1906,182 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="OknoOfficeExchangeFails"}', value: 1}
+  - name: the alarm NO_LEADER is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="NO_LEADER"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoNodeWithoutLeader"}', value: 1}
+  - name: the alarm SIGNER_DOWN is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="SIGNER_DOWN"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoSignerFails"}', value: 1}
+  - name: the alarm SIGNER_NEEDS_RENEWAL is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="SIGNER_NEEDS_RENEWAL"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoSignerNeedsRenewal"}', value: 1}
+  - name: the alarm CONNECTOR_ABSENT is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="CONNECTOR_ABSENT"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoConnectorMissing"}', value: 1}
+  - name: the alarm CONNECTOR_PROBLEM is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="CONNECTOR_PROBLEM"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoConnectorProblem"}', value: 1}
+  - name: the alarm FEED_BEHIND is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="FEED_BEHIND"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoFeedBehind"}', value: 1}
+  - name: the alarm OFFICE_WORKS_ALONE is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="OFFICE_WORKS_ALONE"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoOfficeOffline"}', value: 1}
+  - name: the alarm OFFICE_TASKS_WAIT is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="OFFICE_TASKS_WAIT"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoOfficeTasksWait"}', value: 1}
+  - name: the alarm OFFICE_CASE_TOO_LARGE is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="OFFICE_CASE_TOO_LARGE"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoOfficeCaseTooLarge"}', value: 1}
+  - name: the alarm BACKUP_ABSENT is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="BACKUP_ABSENT"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoBackupTrouble"}', value: 1}
+  - name: the alarm SCAN_PROGRAM_MISSING is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="SCAN_PROGRAM_MISSING"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoScanHost"}', value: 1}
+  - name: the alarm PURGE_FAILS is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="PURGE_FAILS"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoPurgeFails"}', value: 1}
+  - name: the alarm ACCESS_LEGACY is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="ACCESS_LEGACY"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoAccessLegacy"}', value: 1}
+  - name: the alarm SECURITY_LOG_FILES is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="SECURITY_LOG_FILES"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoSecurityLogFiles"}', value: 1}
+  - name: the alarm UPS_ON_BATTERY is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="UPS_ON_BATTERY"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoUpsOnBattery"}', value: 1}
+  - name: the alarm UPS_BATTERY_WEAK is raised
+    interval: 1m
+    input_series:
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x20'}
+      - {series: 'okno_alarm{job="okno",instance="n2",kind="UPS_BATTERY_WEAK"}', values: '0x2 1x17'}
+    promql_expr_test:
+      - {expr: 'count by (alertname) (ALERTS{alertstate="firing"})', eval_time: 3m, exp_samples: []}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="OknoUpsBatteryWeak"}', value: 1}
   - name: a connector ends again and again
     interval: 1m
     input_series:

@@ -28,7 +28,16 @@ pub const FONT_PATHS: [&str; 5] = [
 
 /// Describes each thing that this host lacks for processing scans, for the operator.
 pub fn missing_on_host() -> Vec<String> {
-    missing(&env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into()), &FONT_PATHS, has_landlock())
+    missing(&search_path(), &FONT_PATHS, has_landlock())
+}
+
+/// Describes each program and font that this host lacks.
+pub fn missing_programs() -> Vec<String> {
+    missing(&search_path(), &FONT_PATHS, true)
+}
+
+fn search_path() -> std::ffi::OsString {
+    env::var_os("PATH").unwrap_or_else(|| "/usr/bin:/bin".into())
 }
 
 fn missing(path: &std::ffi::OsStr, fonts: &[&str], has_landlock: bool) -> Vec<String> {
@@ -54,8 +63,9 @@ fn missing(path: &std::ffi::OsStr, fonts: &[&str], has_landlock: bool) -> Vec<St
     missing
 }
 
+/// Returns true if the kernel can confine the worker.
 #[allow(unsafe_code)]
-fn has_landlock() -> bool {
+pub fn has_landlock() -> bool {
     /// The flag `LANDLOCK_CREATE_RULESET_VERSION`.
     const VERSION: libc::c_uint = 1;
     // SAFETY: with this flag the call takes a null pointer and only returns a number.

@@ -17,7 +17,7 @@ mod wire;
 mod worker;
 
 pub use child::{serve, sniff::content as sniff};
-pub use host::missing_on_host;
+pub use host::{has_landlock, missing_on_host, missing_programs};
 pub use refusal::{Content, Refusal};
 pub use worker::{Error, Limits, Worker};
 

@@ -201,7 +201,7 @@ async fn serve(settings: Settings, logs: Arc<Logs>) -> Result<()> {
             _ = interrupt.recv() => return Ok(()),
         }
     }
-    let alarms = Arc::new(Alarms::default());
+    let alarms = Arc::new(Alarms::accepting(settings.ops.accepted_alarms.clone()));
     let sides = Sides::load(&settings, &alarms)?;
     let sockets = Sockets::bind(&settings).await?;
     disk::release_reserve_if_full(&settings.node.data_dir, &settings.disk);
@@ -325,6 +325,7 @@ impl Node {
                 intake: self.intake.clone(),
                 traces: self.traces.clone(),
                 sessions: (listener == Listener::Clients).then(|| sessions.clone()),
+                refused_connectors: Default::default(),
             })
         };
         let (clients_state, peers_state) = (middleware(Listener::Clients), middleware(Listener::Peers));
@@ -340,6 +341,7 @@ impl Node {
         let stop = pages::StopTokens { pages: self.stop.clone(), services: self.stop_peers.clone() };
         *self.pages.lock() =
             Some(pages::start(&self.settings, sockets.web, &services, &clients_state, &stop)?);
+        self.start_checks(&backend, &clients_state);
         self.tasks.spawn(follow_leader(self.cluster.clone(), clients_state, self.stop.clone()));
         self.tasks.spawn(notices::monitor(
             self.cluster.clone(),
@@ -361,6 +363,7 @@ impl Node {
         self.tasks.spawn(cluster_key::run(backend.clone()));
         self.tasks.spawn(purge::run(
             backend.clone(),
+            self.alarms.clone(),
             self.settings.purge.clone(),
             self.settings.node.data_dir.clone(),
         ));

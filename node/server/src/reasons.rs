@@ -53,6 +53,7 @@ pub const REASONS: &[(&str, &str, &str)] = &[
         "another stream of this instance replaced this one: two processes must not share an instance",
     ),
     ("CONNECTOR_SILENT", "UNAVAILABLE", "the connector missed three heartbeats: attach again"),
+    ("CONNECTOR_UNKNOWN", "NOT_FOUND", "the node's settings have no connector of this name"),
     (
         "DEADLINE_EXCEEDED",
         "DEADLINE_EXCEEDED",
@@ -352,6 +353,14 @@ mod tests {
         assert_eq!(codes_in_sources(), listed);
         assert!(REASONS.windows(2).all(|pair| pair[0].0 < pair[1].0), "in order of codes");
         assert!(NOTICES.windows(2).all(|pair| pair[0].0 < pair[1].0), "in order of kinds");
+    }
+
+    #[test]
+    fn every_alarm_has_advice() {
+        let generic = okno_client::advice::of("").title_en;
+        for row in KINDS {
+            assert_ne!(okno_client::advice::of(row.runbook).title_en, generic, "{}", row.kind);
+        }
     }
 
     #[test]

@@ -105,7 +105,10 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
         }
         None if arguments.check => {
             let settings = Settings::load(&arguments.config)?;
-            Backend::load(&settings)?.warnings().iter().for_each(|warning| println!("warning: {warning}"));
+            Backend::load(&settings)?
+                .problems()
+                .iter()
+                .for_each(|problem| println!("warning: {}", problem.text));
             println!("{} can be served; keys: {}.", arguments.config.display(), settings.keys.len());
         }
         None => {

@@ -45,6 +45,9 @@ pub struct KeyFiles {
     /// The file with the key's certificate, optionally followed by issuers' certificates to include in CMS
     /// signatures.
     pub certificate: PathBuf,
+    /// If true, the state of the certificate is not reported. It is for keys that are invalid on purpose.
+    #[serde(default)]
+    pub unwatched: bool,
 }
 
 impl Settings {

@@ -316,14 +316,23 @@ async fn revocation_lists_are_reloaded_and_stale_or_foreign_ones_decide_nothing(
     let says = async |signature: &[u8], words: &str| {
         signer.verify_cms(TEXT, signature).await.is_err_and(|error| error.to_string().contains(words))
     };
+    let reports = async |urgent: bool, words: &str| {
+        let problems = signer.status().await.unwrap().problems;
+        problems.iter().any(|problem| problem.urgent == urgent && problem.text.contains(words))
+    };
+    assert_eq!(signer.status().await.unwrap().problems, []);
     trial.good("trial --dir . --revoke officer");
     until(async || says(&officer, "was revoked").await).await;
+    assert!(reports(true, "key `officer`: revoked").await);
 
     trial.good("trial --dir . --list-days -1");
     until(async || says(&system, "outdated").await).await;
     assert!(signer.verify_cms(TEXT, &system).await.unwrap_err().is_away());
     assert!(says(&officer, "was revoked").await);
     assert!(trial.good("--config signer.toml --check").contains("is outdated since"));
+    assert!(reports(false, "is outdated since").await);
+    trial.write("crl.pem", b"half a download");
+    until(async || reports(false, "changed files are not taken").await).await;
 
     // Install a list from an authority with the same name but another key.
     trial.write("crl.pem", &Trial::new().read("crl.pem"));

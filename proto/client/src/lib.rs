@@ -8,6 +8,8 @@
 //! Bounds: attempts per call ([`MAX_ATTEMPTS`]), message size ([`MAX_MESSAGE`]), deadline and time of an attempt
 //! ([`Settings`]); there is no queue besides the one of the connection itself.
 
+#[doc(hidden)]
+pub mod advice;
 mod board;
 pub mod catalogue;
 mod client;

@@ -14,11 +14,11 @@ const HEADINGS: [&str; 5] = ["Meaning", "Impact", "Diagnosis", "Mitigation", "Te
 const HEADINGS_RU: [&str; 5] =
     ["Что произошло", "Последствия", "Диагностика", "Что делать", "Как проверялось"];
 
-fn read(path: &str) -> String {
+pub fn read(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-fn promtool(arguments: &[&str]) {
+pub fn promtool(arguments: &[&str]) {
     let output = Command::new("promtool").args(arguments).current_dir(root().join("ops/prometheus")).output();
     let output =
         output.expect("promtool is there: Debian's package prometheus has it (make setup-test installs it)");

@@ -88,7 +88,8 @@ fn of_admin(service: &str, method: &str, personal: bool) -> &'static [Action] {
         )
         | (
             "OperationsService",
-            "ListAlarms" | "GetHealth" | "GetMetrics" | "GetLogFilter" | "SetLogFilter" | "ListCallers",
+            "ListAlarms" | "GetHealth" | "GetMetrics" | "GetLogFilter" | "SetLogFilter" | "ListCallers"
+            | "RestartConnector",
         )
         | ("DrillService", _)
         | ("FileService", "GetFilesStatus")

@@ -207,6 +207,7 @@ const NON_COMMAND_RULES: &[Rule] = &[
     always(rule("/okno.v1.OperationsService/GetLogFilter", &[Auditor, Admin])),
     always(rule("/okno.v1.OperationsService/SetLogFilter", &[Admin])),
     always(rule("/okno.v1.OperationsService/ListCallers", &[Auditor, Admin])),
+    always(rule("/okno.v1.OperationsService/RestartConnector", &[Admin])),
     stream(always(rule("/okno.v1.OperationsService/GetSupportData", &[Admin]))),
     stream(rule("/okno.v1.WorkstationService/Attach", WINDOW)),
     // These methods lease messages. A channel's settings determine which connectors may serve it.

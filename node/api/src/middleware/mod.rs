@@ -110,6 +110,8 @@ pub struct MiddlewareState {
     pub traces: Arc<Traces>,
     /// Resolves the sessions in web servers' calls. `None` on the peer listener.
     pub sessions: Option<Arc<Sessions>>,
+    /// The connectors that their grants have recently refused.
+    pub refused_connectors: crate::features::connectors::refusals::Refusals,
 }
 
 #[derive(Clone)]
@@ -227,6 +229,9 @@ where
         let refused = |failure: Failure| {
             if matches!(failure, Failure::Refused(_)) {
                 state.denied(&connection, rule.method, failure.reason());
+                if rule.method.starts_with("/okno.v1.Connectors/") {
+                    state.refused_connectors.note(&caller.id, None);
+                }
             }
             Ok(state.finish(failure.status(language).into_http()))
         };

@@ -205,6 +205,12 @@ impl Work {
 /// is lost.
 pub trait Handler: Send + Sync + 'static {
     fn handle(&self, message: Message, work: Work) -> impl Future<Output = Verdict> + Send;
+
+    /// Returns what an operator must fix on this host, if anything. It is called at every heartbeat and must not block.
+    /// The node shows the text in an alarm, so it must contain no personal data.
+    fn problem(&self) -> Option<String> {
+        None
+    }
 }
 
 #[cfg(test)]

@@ -310,12 +310,13 @@ impl Session {
     }
 
     /// Checks that the node is alive, then sends a heartbeat and queues progress reports for long jobs.
-    fn on_beat<H>(&mut self, runner: &mut Runner<H>) -> Result<(), StreamLost> {
+    fn on_beat<H: Handler>(&mut self, runner: &mut Runner<H>) -> Result<(), StreamLost> {
         if self.heard.elapsed() > self.heartbeat * 3 {
             return Err(StreamLost("nothing was heard of the node for three heartbeats".into()));
         }
         self.beats += 1;
-        self.send(Up::Heartbeat(v1::ConnectorHeartbeat { sequence: self.beats }))?;
+        let problem = runner.handler.problem().unwrap_or_default();
+        self.send(Up::Heartbeat(v1::ConnectorHeartbeat { sequence: self.beats, problem }))?;
         self.report(&mut runner.book);
         if runner.book.has_unsaid() && !runner.book.is_settling() {
             self.gather();

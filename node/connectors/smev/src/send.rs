@@ -57,6 +57,10 @@ fn postponed(reason: String) -> v1::PostponeMessage {
 }
 
 impl Handler for Sender {
+    fn problem(&self) -> Option<String> {
+        self.0.problem.borrow().clone()
+    }
+
     async fn handle(&self, message: Message, work: Work) -> Verdict {
         let is_feed = self.0.kinds.get(&message.kind).is_some_and(Kind::is_feed);
         let verdict = match self.0.deliver(&message, &work).await {

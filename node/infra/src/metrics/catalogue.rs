@@ -237,6 +237,7 @@ described! {
     Counter "okno_security_events_total" "Security events recorded";
     Gauge "okno_security_log_failed" "1 once the security log cannot be written";
     Gauge "okno_security_siem_backlog" "Security events that wait to be sent to the SIEM; 0 if none is configured";
+    Gauge "okno_signer_up" "1 while the signer on this node's host answers; absent if none is configured";
     Counter "okno_storage_rocksdb_background_errors_total" "Errors in flushes and compactions";
     Gauge "okno_storage_rocksdb_block_cache_bytes" "Memory used by the block cache";
     Gauge "okno_storage_rocksdb_delayed_write_bytes_per_second" "Rate to which writes are throttled; 0 if they are not throttled";

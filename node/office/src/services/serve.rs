@@ -161,6 +161,7 @@ impl Services {
             intake: Arc::default(),
             traces: Arc::default(),
             sessions: Some(sessions),
+            refused_connectors: Default::default(),
         };
         let services = Self {
             caller: Caller::new(&cluster, Kind::Web, &format!("office.{}", shared.code())),

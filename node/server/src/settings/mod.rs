@@ -158,11 +158,26 @@ section! {
 }
 
 section! {
-    /// The HTTP endpoints for metrics and health checks.
+    /// Alarms, and the HTTP endpoints for metrics and health checks.
     pub struct OpsSection {
         /// The address of the metrics and health endpoints. They use plain HTTP and expose no personal data.
         /// The default accepts only local connections.
         listen: SocketAddr = SocketAddr::from(([127, 0, 0, 1], 7402));
+        /// Alarms that this node does not raise, because their condition is intended. Only `BACKUP_ABSENT`,
+        /// `CONNECTOR_ABSENT` and `LANDLOCK_MISSING` can be listed.
+        accepted_alarms: Vec<String> = Vec::new();
+    }
+    check = check_ops;
+}
+
+fn check_ops(ops: &OpsSection) -> Result<(), InvalidSetting> {
+    let acceptable = okno_infra::alarms::kinds::ACCEPTABLE;
+    match ops.accepted_alarms.iter().find(|kind| !acceptable.contains(&kind.as_str())) {
+        Some(kind) => {
+            let detail = format!("{kind:?}: expected one of {}", acceptable.join(", "));
+            Err(InvalidSetting::new("accepted_alarms", detail))
+        }
+        None => Ok(()),
     }
 }
 

@@ -1,9 +1,13 @@
 //! Completes erasures in the background (ADR 0024). The leader redacts the journal, and every node periodically
 //! purges its own disk.
 
-use okno_api::{failure::Failure, node_backend::NodeBackend};
+use okno_api::{
+    failure::{Failure, Language},
+    node_backend::NodeBackend,
+};
 use okno_cluster::api::Proposer;
 use okno_domain::time::DAY_MS;
+use okno_infra::alarms::{Alarms, kinds::PURGE_FAILS};
 use okno_settings::{at_least, section};
 use std::{
     path::{Path, PathBuf},
@@ -28,12 +32,12 @@ section! {
 }
 
 /// Runs both tasks until the node stops.
-pub async fn run(backend: Arc<NodeBackend>, settings: PurgeSection, data_dir: PathBuf) {
+pub async fn run(backend: Arc<NodeBackend>, alarms: Arc<Alarms>, settings: PurgeSection, data_dir: PathBuf) {
     let file = data_dir.join(FILE);
     tokio::select! {
         () = backend.stop.cancelled() => {}
         () = redact(&backend) => {}
-        () = purge(&backend, settings.interval, &file) => {}
+        () = purge(&backend, &alarms, settings.interval, &file) => {}
     }
 }
 
@@ -52,11 +56,12 @@ async fn redact(backend: &NodeBackend) {
     }
 }
 
-async fn purge(backend: &Arc<NodeBackend>, interval: Duration, file: &Path) {
+async fn purge(backend: &Arc<NodeBackend>, alarms: &Alarms, interval: Duration, file: &Path) {
     // Nodes come due at different times, so that their disks are not all busy at once.
     let share = u32::try_from(backend.node_id % 4).unwrap_or(0);
     let interval_ms = i64::try_from((interval - interval / 16 * share).as_millis()).unwrap_or(i64::MAX);
     let mut last_ms = std::fs::read_to_string(file).ok().and_then(|text| text.trim().parse().ok());
+    let mut failed_before = false;
     loop {
         tokio::time::sleep(interval.min(RETRY_AFTER)).await;
         let now_ms = backend.query.applied().1;
@@ -66,7 +71,13 @@ async fn purge(backend: &Arc<NodeBackend>, interval: Duration, file: &Path) {
             }
             backend.purge().await.map(|()| true)
         };
-        match purged.await {
+        let purged = purged.await;
+        // One failure may be an election, so only the second in a row raises the alarm.
+        let repeated = purged.as_ref().err().filter(|_| failed_before);
+        alarms
+            .set(PURGE_FAILS, repeated.map(|failure| failure.status(Language::English).message().to_owned()));
+        failed_before = purged.is_err();
+        match purged {
             Ok(false) => {}
             Ok(true) => {
                 last_ms = Some(now_ms);

@@ -204,10 +204,13 @@ pub async fn resolve_case_id(session: &Session, case: String) -> Result<String, 
     let mut found = session.call(request).await?;
     let erased = Some(found.erased_id).filter(|id| !id.is_empty());
     found.cases.pop().map(|found| found.case_id).or(erased).ok_or_else(|| {
-        Failure::Broken(format!(
+        // Scripts get the same reason as for an unknown id.
+        let text = format!(
             "no case that you may see has the number {case}; if the cluster was restored, look for it in dropped.csv in a node's \
              data directory"
-        ))
+        );
+        let problem = okno_client::Problem::local(tonic::Code::NotFound, "CASE_UNKNOWN", text);
+        okno_client::CallError::Refused(Box::new(problem)).into()
     })
 }
 

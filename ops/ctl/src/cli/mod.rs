@@ -62,9 +62,11 @@ mod cluster;
 mod complaints;
 mod confirm;
 mod connection;
+mod connector;
 mod correspondence;
 mod desk;
 mod directory;
+mod doctor;
 mod dropped;
 mod early_warnings;
 mod edit;
@@ -97,6 +99,7 @@ mod scans;
 mod signatures;
 mod spreadsheet;
 mod support;
+mod survey;
 mod top;
 
 pub use connection::Connection;
@@ -136,8 +139,13 @@ pub enum Command {
     Digest(cluster::DigestArgs),
     /// Live view of the cluster: members, load, latencies, queues, alarms
     Top(top::TopArgs),
-    /// Check that every node is live and ready; exit code 1 if one is not
+    /// Check the whole service and say what to do; exit code 1 if there is a problem, 3 if no node answers
+    Doctor(doctor::DoctorArgs),
+    /// Check that every member is live and ready, and list the alarms; exit code 1 if a member is not ready
     Health,
+    /// Control the connectors that nodes run
+    #[command(subcommand)]
+    Connector(connector::ConnectorCommand),
     /// Show the active alarms of all nodes
     #[command(subcommand)]
     Alarm(alarms::AlarmCommand),
@@ -287,7 +295,9 @@ impl Command {
             Self::Case(_) | Self::Queue(_) | Self::Bench(_) => Some("operator"),
             Self::Status
             | Self::Top(_)
+            | Self::Doctor(_)
             | Self::Health
+            | Self::Connector(_)
             | Self::Alarm(_)
             | Self::Certificate(_)
             | Self::Journal(_)
@@ -514,6 +524,8 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
     match command {
         Command::Status => cluster::status(session).await,
         Command::Top(args) => top::run(session, args).await,
+        Command::Doctor(args) => doctor::run(session, args).await,
+        Command::Connector(command) => connector::run(session, command).await,
         Command::Health => health::run(session).await,
         Command::Alarm(command) => alarms::run(session, command).await,
         Command::Certificate(command) => certificates::run(session, command).await,

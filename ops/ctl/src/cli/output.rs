@@ -87,7 +87,8 @@ pub fn print_line<M: Message + Name>(format: Format, message: &M, text: impl FnO
 }
 
 /// Replaces the control characters that a terminal would obey. Data of earlier releases may contain them.
-fn printable(text: &str) -> String {
+/// Replaces the control characters that a terminal would obey.
+pub fn printable(text: &str) -> String {
     text.replace("\r\n", "\n")
         .replace(|letter: char| letter.is_control() && !matches!(letter, '\n' | '\t'), "\u{fffd}")
 }

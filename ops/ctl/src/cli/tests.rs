@@ -42,6 +42,7 @@ fn the_agreed_commands_are_there() {
         "top --every 2s",
         "top --once -o json",
         "health",
+        "doctor --allow-warnings",
         "alarm list",
         "log-level get",
         "log-level set info,okno_cluster=debug --for 10m",

@@ -68,6 +68,9 @@ pub enum BackupError {
     /// The request is invalid or cannot be carried out. Nothing was changed.
     #[error("{0}")]
     Refused(String),
+    /// The target or the node is not in a state for backups. Callers of the API see this refusal, so it has two languages.
+    #[error("{english}")]
+    Unfit { english: String, russian: String },
     /// Stored data is corrupted: it differs from what was written.
     #[error("{place}: {detail}")]
     Damaged { place: String, detail: String },

@@ -151,11 +151,21 @@ impl Target {
         let Place { root, medium } = place.into();
         let path = root.join(MARKER);
         let Some(text) = medium.read(&path, MARKER_BYTES_MAX)? else {
-            let cause = if medium.is_bucket() { "it was emptied" } else { "its medium is not mounted" };
-            return Err(BackupError::Refused(format!(
-                "{0} is not a backup target: {cause}, or it was never prepared (`oknoctl backup init --target {0}`)",
-                root.display()
-            )));
+            let (cause, cause_ru) = if medium.is_bucket() {
+                ("it was emptied", "его очистили")
+            } else {
+                ("its medium is not mounted", "носитель не подключён")
+            };
+            let (root, command) =
+                (root.display(), format!("`oknoctl backup init --target {}`", root.display()));
+            return Err(BackupError::Unfit {
+                english: format!(
+                    "{root} is not a backup target: {cause}, or it was never prepared ({command})"
+                ),
+                russian: format!(
+                    "{root} не является хранилищем копий: {cause_ru} или оно не подготовлено ({command})"
+                ),
+            });
         };
         let marker: Marker = serde_json::from_slice(&text)
             .map_err(|error| BackupError::damaged(path.display().to_string(), error.to_string()))?;

@@ -57,8 +57,9 @@ impl DbSnapshot {
         let engine = RocksEngine::open_read_only(path, &low_memory_options())?;
         let state = StateStore::open(Arc::new(engine), no_genesis())?;
         let view = state.reader().view();
-        let founding = view.founding()?.ok_or_else(|| {
-            BackupError::Refused("the cluster has not begun yet: there is nothing to back up".into())
+        let founding = view.founding()?.ok_or_else(|| BackupError::Unfit {
+            english: "the cluster has not begun yet: there is nothing to back up".into(),
+            russian: "кластер ещё не начал работу, копировать нечего".into(),
         })?;
         Ok(Self { mark: view.position()?, level: view.level()?, founding, reader: state.reader() })
     }

@@ -2,5 +2,6 @@
 
 mod check_files;
 mod dev;
+mod doctor;
 mod observability;
 mod traces;

@@ -86,6 +86,7 @@ const METHODS: Texts = &[
     ("GetReportFile", "Скачивание отчёта", "Downloading a report"),
     ("ListJournalLines", "Выгрузка журнала событий", "Exporting the journal"),
     ("CreateBackup", "Резервное копирование", "Making a backup"),
+    ("RestartConnector", "Перезапуск коннектора", "Restarting a connector"),
     ("GetSupportData", "Выгрузка данных для поддержки", "Exporting support data"),
     (
         "ListAuditRecords ListUnusualActivity CheckAuditTrail",

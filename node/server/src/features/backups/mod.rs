@@ -7,13 +7,18 @@ use self::restored_files::FileRestorer;
 use crate::tasks::backups::Backups;
 use futures::Stream;
 use okno_api::{
-    failure::Failure, middleware::CallContext, node_backend::NodeBackend, rpc::Routes, wire::timestamp,
+    failure::{Failure, Language},
+    middleware::CallContext,
+    node_backend::NodeBackend,
+    rpc::Routes,
+    wire::timestamp,
 };
 use okno_domain::entity::RefusalClass;
 use okno_ops::backup::{BackupError, Observer, Phase, manifest::Manifest, retention::BackupState};
 use okno_proto::v1::{self, create_backup_response::Update};
 use parking_lot::Mutex;
 use std::{
+    io::ErrorKind,
     pin::Pin,
     sync::Arc,
     time::{Duration, Instant},
@@ -52,20 +57,43 @@ fn message(manifest: &Manifest, state: BackupState) -> v1::Backup {
     }
 }
 
-fn failure(error: &BackupError) -> Failure {
-    let text = error.to_string();
-    let pause = Duration::from_secs(5);
+/// Describes an error in Russian. The technical cause exists only in English, so the text says how to get it.
+fn in_russian(error: &BackupError) -> String {
+    let summary = match error {
+        BackupError::Unfit { russian, .. } => return russian.clone(),
+        BackupError::Stopped => return "сервер останавливается".to_owned(),
+        BackupError::Busy { .. } => "хранилище копий занято другой операцией".to_owned(),
+        BackupError::Io { path, source } => {
+            let cause = match source.kind() {
+                ErrorKind::StorageFull | ErrorKind::QuotaExceeded => "нет места",
+                ErrorKind::PermissionDenied => "нет прав доступа",
+                ErrorKind::ReadOnlyFilesystem => "носитель доступен только для чтения",
+                ErrorKind::NotFound => "нет такого файла или каталога",
+                _ => "не удалось прочитать или записать",
+            };
+            format!("{}: {cause}", path.display())
+        }
+        BackupError::Damaged { place, .. } => format!("{place}: данные повреждены"),
+        BackupError::Newer { place, .. } => format!("{place}: формат новее, чем знает эта программа"),
+        _ => "операция с резервными копиями не удалась".to_owned(),
+    };
+    format!("{summary} (подробности на английском: --lang en)")
+}
+
+fn failure(error: &BackupError, language: Language) -> Failure {
+    let (russian, english) = (in_russian(error), error.to_string());
+    let not_applied =
+        |reason| Failure::not_applied(reason, Duration::from_secs(5), language.pick(&russian, &english));
     match error {
-        BackupError::Busy { .. } => Failure::not_applied("BACKUP_BUSY", pause, text),
-        BackupError::Stopped => Failure::not_applied("NODE_CLOSED", pause, text),
-        BackupError::Refused(_) => {
-            let russian = format!("Резервная копия не сделана: {text}");
-            Failure::refused(RefusalClass::FailedPrecondition, "BACKUP_REFUSED", &russian, &text)
+        BackupError::Busy { .. } => not_applied("BACKUP_BUSY"),
+        BackupError::Stopped => not_applied("NODE_CLOSED"),
+        BackupError::Refused(_) | BackupError::Unfit { .. } => {
+            Failure::refused(RefusalClass::FailedPrecondition, "BACKUP_REFUSED", &russian, &english)
         }
         BackupError::Io { .. }
         | BackupError::Damaged { .. }
         | BackupError::Newer { .. }
-        | BackupError::Storage(_) => Failure::not_applied("BACKUP_FAILED", pause, text),
+        | BackupError::Storage(_) => not_applied("BACKUP_FAILED"),
     }
 }
 
@@ -121,7 +149,7 @@ async fn create_backup(
                 let update = Some(Update::Backup(message(&manifest, BackupState::Complete)));
                 Ok(v1::CreateBackupResponse { served_by, update })
             }
-            Err(error) => Err(failure(&error).status(language)),
+            Err(error) => Err(failure(&error, language).status(language)),
         };
         // The caller may have disconnected.
         let _ = sender.blocking_send(last);
@@ -160,9 +188,10 @@ async fn return_file(
 
 async fn list_backups(
     (backend, service): (Arc<NodeBackend>, Option<Arc<Backups>>),
-    _: CallContext,
+    context: CallContext,
     _: v1::ListBackupsRequest,
 ) -> Result<v1::ListBackupsResponse, Failure> {
+    let language = context.language;
     let service = service.ok_or_else(no_target)?;
     let list = move || {
         let (mut targets, mut backups, mut failed) = (Vec::new(), Vec::new(), Vec::new());
@@ -184,7 +213,7 @@ async fn list_backups(
             targets.push(target);
         }
         match failed.first().filter(|_| failed.len() == targets.len()) {
-            Some(error) => Err(failure(error)),
+            Some(error) => Err(failure(error, language)),
             None => Ok((targets.join(", "), backups)),
         }
     };
@@ -204,4 +233,26 @@ fn no_target() -> Failure {
         "На этом сервере не задано место для резервных копий (backup.target или backup.bucket)",
         "this node has no backup target (backup.target or backup.bucket in its settings)",
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_refusal_has_one_language() {
+        let folder = tempfile::tempdir().expect("a folder");
+        let unprepared =
+            okno_ops::backup::target::Target::open(folder.path()).map(drop).expect_err("no target");
+        let full = BackupError::Io { path: "/".into(), source: ErrorKind::StorageFull.into() };
+        for error in [unprepared, full, BackupError::Busy { holder: "node 2".into() }, BackupError::Stopped] {
+            let text = |language| failure(&error, language).status(language).message().to_owned();
+            assert!(
+                text(Language::English).is_ascii() && text(Language::English).contains(&error.to_string())
+            );
+            let russian = text(Language::Russian).replace(&folder.path().display().to_string(), "");
+            let prose = russian.split('(').next().unwrap_or_default();
+            assert!(!prose.chars().any(|letter| letter.is_ascii_alphabetic()), "{russian}");
+        }
+    }
 }

@@ -1,6 +1,5 @@
 //! The administrator's pages: people, offices, queue settings, the catalogue, devices and the cluster.
 
-mod advice;
 mod catalogue;
 mod cluster;
 mod devices;

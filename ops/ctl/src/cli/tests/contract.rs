@@ -265,6 +265,7 @@ const LINES: &[(&str, &str)] = &[
     ("OperationsService/ListCallers", "certificate list"),
     ("OperationsService/GetMetrics", "top --once"),
     ("OperationsService/GetLogFilter", "log-level get"),
+    ("OperationsService/RestartConnector", "connector restart smev"),
     ("OperationsService/SetLogFilter", "log-level set info"),
     ("OperationsService/GetSupportData", "support-bundle --file NEW"),
     ("QueueService/TakeTicket", "queue ticket --office c1"),

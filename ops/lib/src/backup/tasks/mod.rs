@@ -232,11 +232,17 @@ impl<N: Node> BackupTasks<N> {
     fn folder(&self) -> Result<Folder, BackupError> {
         let target = Target::open(self.place.clone())?;
         if !self.settings.same_medium && !target.on_another_medium(&self.node.data())? {
-            return Err(BackupError::Refused(format!(
-                "{} lies on the medium of the data and would be lost with them: use another one, or allow it with \
-                 backup.same_medium",
-                target.root().display()
-            )));
+            let root = target.root().display();
+            return Err(BackupError::Unfit {
+                english: format!(
+                    "{root} lies on the medium of the data and would be lost with them: use another one, or allow it \
+                     with backup.same_medium"
+                ),
+                russian: format!(
+                    "{root} находится на одном носителе с данными и пропадёт вместе с ними: выберите другой носитель \
+                     или разрешите это настройкой backup.same_medium"
+                ),
+            });
         }
         Ok(target.folder(self.node.cluster()))
     }

@@ -87,6 +87,7 @@ impl Values {
             "PutAccount.password": "запасной пароль 7 окон", "RevokeGrant.kind": "portal", "TransferLeader.to": 99,
             "AskChannels.code": "side", "ChooseNotices.email": "primer@example.org", "OpenCase.ticket": null,
             "OpenCase.answers_json": null, "ReturnFile.id": file, "InviteMachine.code": "ABCD2345".repeat(3),
+            "RestartConnector.name": "absent",
             "ReviewApplication.refuse": {"reason": "Проверка"},
         });
         let privacy = json!({

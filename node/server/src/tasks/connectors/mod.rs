@@ -4,9 +4,13 @@
 //! Invariants:
 //!
 //! - Each connector has one process, which never outlives the node, however the node exits.
+//! - An operator's restart is immediate and does not count as a failure.
 //! - A connector that keeps failing is restarted once a minute and does not affect the others. Its sixth
 //!   consecutive failure raises the alarm `CONNECTOR_FAILS`, which clears after it has run for a minute.
 
+mod output;
+
+use self::output::log;
 use okno_backoff::Backoff;
 use okno_infra::{
     alarms::{Alarms, kinds::CONNECTOR_FAILS},
@@ -23,9 +27,8 @@ use std::{
     time::{Duration, Instant},
 };
 use tokio::{
-    io::{AsyncRead, AsyncReadExt},
     process::{Child, Command},
-    sync::oneshot,
+    sync::{Notify, oneshot},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -36,8 +39,8 @@ const BACKOFF_MAX: Duration = Duration::from_secs(60);
 const STABLE_AFTER: Duration = Duration::from_secs(60);
 /// How long a connector may take to settle its messages after SIGTERM before it is killed.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum logged length of an output line, in bytes. Longer lines are truncated.
-const LINE_MAX: usize = 4 * 1024;
+/// How long the output of an ended connector is still read. Its last line usually names the cause.
+const OUTPUT_TIMEOUT: Duration = Duration::from_millis(200);
 /// The number of consecutive failures that raises the alarm. They take about half a minute.
 const ALARM_FAILURES: u32 = 6;
 
@@ -83,8 +86,10 @@ pub struct Connectors {
     statuses: Mutex<BTreeMap<String, ConnectorStatus>>,
 }
 
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Default)]
 struct ConnectorStatus {
+    /// Notified when an operator asks for a restart.
+    restart: Arc<Notify>,
     running: bool,
     /// The number of starts, including those that failed.
     starts: u64,
@@ -107,6 +112,15 @@ impl Connectors {
             .collect();
         let reason = format!("connectors that end again and again: {}", failing.join(", "));
         self.alarms.set(CONNECTOR_FAILS, (!failing.is_empty()).then_some(reason));
+    }
+
+    /// Asks for a restart of the named connector. If there is none, returns the names of all connectors.
+    pub fn restart(&self, name: &str) -> Result<(), Vec<String>> {
+        let statuses = self.statuses.lock();
+        statuses
+            .get(name)
+            .map(|status| status.restart.notify_one())
+            .ok_or_else(|| statuses.keys().cloned().collect())
     }
 
     pub fn metrics(&self) -> Vec<Sample> {
@@ -158,20 +172,22 @@ pub async fn keep(
         }
     };
     let mut backoff = Pauses(Backoff::new(BACKOFF_MIN, BACKOFF_MAX));
+    let restart = Arc::new(Notify::new());
+    connectors.update(&name, |status| status.restart = restart.clone());
     while !stop.is_cancelled() {
-        let began = Instant::now();
+        let (began, mut requested) = (Instant::now(), false);
         connectors.update(&name, |statuses| statuses.starts += 1);
         match parent.start_one(&section.command).await {
             Ok(child) => {
                 tracing::info!(connector = name, id = child.id(), "a connector was started");
                 connectors.update(&name, |statuses| statuses.running = true);
-                supervise(&name, child, &connectors, &stop).await;
+                requested = supervise(&name, child, &connectors, &restart, &stop).await;
                 connectors.update(&name, |statuses| statuses.running = false);
             }
             Err(error) => tracing::error!(connector = name, %error, "a connector cannot be started"),
         }
-        if stop.is_cancelled() {
-            return;
+        if requested || stop.is_cancelled() {
+            continue;
         }
         let ran = began.elapsed();
         if ran < STABLE_AFTER {
@@ -179,6 +195,7 @@ pub async fn keep(
         }
         tokio::select! {
             () = stop.cancelled() => return,
+            () = restart.notified() => {}
             () = tokio::time::sleep(backoff.next(ran)) => {}
         }
     }
@@ -234,7 +251,14 @@ fn start(command: &[String]) -> io::Result<Child> {
     Command::from(command).kill_on_drop(true).spawn()
 }
 
-async fn supervise(name: &str, mut child: Child, connectors: &Connectors, stop: &CancellationToken) {
+/// Waits until the process has ended. Returns true if an operator's restart ended it.
+async fn supervise(
+    name: &str,
+    mut child: Child,
+    connectors: &Connectors,
+    restart: &Notify,
+    stop: &CancellationToken,
+) -> bool {
     let lines = [
         child.stdout.take().map(|out| tokio::spawn(log(name.to_owned(), out))),
         child.stderr.take().map(|out| tokio::spawn(log(name.to_owned(), out))),
@@ -244,13 +268,17 @@ async fn supervise(name: &str, mut child: Child, connectors: &Connectors, stop: 
         connectors.update(name, |statuses| statuses.failures = 0);
         std::future::pending::<()>().await;
     };
+    let mut requested = false;
+    let asked_to_end = async {
+        requested = stop.run_until_cancelled(restart.notified()).await.is_some();
+    };
     tokio::select! {
         ended = child.wait() => match ended {
             Ok(status) => tracing::warn!(connector = name, %status, "a connector ended"),
             Err(error) => tracing::error!(connector = name, %error, "a connector cannot be waited for"),
         },
         () = steady => {}
-        () = stop.cancelled() => {
+        () = asked_to_end => {
             terminate(&child);
             if tokio::time::timeout(STOP_TIMEOUT, child.wait()).await.is_err() {
                 tracing::warn!(connector = name, "a connector did not end in time and is killed");
@@ -260,37 +288,13 @@ async fn supervise(name: &str, mut child: Child, connectors: &Connectors, stop: 
             }
         }
     }
-    for lines in lines.into_iter().flatten() {
-        // A process that the connector started may still hold the pipe; do not wait for it.
-        lines.abort();
-    }
-}
-
-/// Logs a connector's output line by line until the pipe closes.
-async fn log(connector: String, mut from: impl AsyncRead + Unpin) {
-    let mut line = Vec::new();
-    let mut piece = [0; 4096];
-    loop {
-        let read = match from.read(&mut piece).await {
-            Ok(0) | Err(_) => break,
-            Ok(read) => read,
-        };
-        for byte in &piece[..read] {
-            if *byte == b'\n' {
-                log_line(&connector, &line);
-                line.clear();
-            } else if line.len() < LINE_MAX {
-                line.push(*byte);
-            }
+    for mut lines in lines.into_iter().flatten() {
+        // A process that the connector started may hold the pipe for ever.
+        if tokio::time::timeout(OUTPUT_TIMEOUT, &mut lines).await.is_err() {
+            lines.abort();
         }
     }
-    log_line(&connector, &line);
-}
-
-fn log_line(connector: &str, line: &[u8]) {
-    if !line.is_empty() {
-        tracing::info!(target: "okno::connector", connector, "{}", String::from_utf8_lossy(line));
-    }
+    requested
 }
 
 /// Sends SIGTERM to the child's process group, which includes the processes that it started.
@@ -414,6 +418,24 @@ mod tests {
         stop.cancel();
         tokio::time::timeout(STOP_TIMEOUT * 3, task).await.expect("in time").expect("the task ends");
         until("the process is gone", || !process.exists()).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread")]
+    async fn an_operators_restart_is_not_a_failure() {
+        let (stop, statuses) = (CancellationToken::new(), connectors());
+        let task = tokio::spawn(keep("egrn".into(), shell("exec sleep 600"), statuses.clone(), stop.clone()));
+        for starts in 1..=ALARM_FAILURES + 2 {
+            until("it runs", || {
+                metric(&statuses, "okno_connector_starts_total") == f64::from(starts)
+                    && metric(&statuses, "okno_connector_running") == 1.0
+            })
+            .await;
+            assert_eq!(statuses.restart("egrn"), Ok(()));
+        }
+        assert!(statuses.alarms.list().is_empty());
+        assert_eq!(statuses.restart("egrm"), Err(vec!["egrn".to_owned()]));
+        stop.cancel();
+        task.await.expect("the keeper ends");
     }
 
     #[test]
