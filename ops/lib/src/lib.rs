@@ -8,4 +8,5 @@ pub mod exposition;
 pub mod members;
 pub mod power;
 pub mod redact;
+pub mod standby;
 pub mod volume;

@@ -157,6 +157,7 @@ impl Services {
             security: access::recorder::Recorder::new(security, true),
             metrics: MethodMetrics::register(&registry, access::methods())?,
             served_by: HeaderValue::from(NO_NODE),
+            site: Default::default(),
             leader: ArcSwap::from_pointee(None),
             intake: Arc::default(),
             traces: Arc::default(),

@@ -584,10 +584,26 @@ pub fn read(
     after: (u64, &str),
     identities: &Identities,
     observer: &dyn Observer,
+    take: impl FnMut(SegmentHeader, Vec<Archived>) -> Result<bool, BackupError>,
+) -> Result<u64, BackupError> {
+    read_from(folder, (generation, 0), after, identities, observer, take)
+}
+
+/// Like [`read`]. `known` is the first index of a segment that was read earlier, which spares listing the older ones.
+pub fn read_from(
+    folder: &Folder,
+    (generation, known): (u64, u64),
+    after: (u64, &str),
+    identities: &Identities,
+    observer: &dyn Observer,
     mut take: impl FnMut(SegmentHeader, Vec<Archived>) -> Result<bool, BackupError>,
 ) -> Result<u64, BackupError> {
     let (mut at, mut chain) = (after.0, after.1.to_owned());
-    let mut names = segments(folder, generation)?;
+    let mut names = list(folder, generation, known)?.0;
+    // In a bucket, a segment that begins earlier may have replaced the next ones.
+    if known > 0 && names.iter().find(|name| name.to > at).is_none_or(|next| next.from > at + 1) {
+        names = segments(folder, generation)?;
+    }
     let last = names.last().map_or(0, |name| name.to);
     while let Some(name) = names.get(names.partition_point(|name| name.to <= at)).cloned() {
         if name.from > at + 1 {

@@ -92,6 +92,11 @@ pub fn unstarted(from: &Folder) -> Result<Vec<(Uuid, u64)>, BackupError> {
     Ok(found.into_iter().rev().map(|((_, index), cluster)| (cluster, index)).collect())
 }
 
+/// Returns true if a cluster with this id was restored or promoted from the target of `from`.
+pub fn is_claimed(from: &Folder, cluster: Uuid) -> Result<bool, BackupError> {
+    Ok(from.medium().stat(&Target::of(from).root().join(CLAIMS).join(cluster.to_string()))?.is_some())
+}
+
 fn check_same_index(
     (generation, made_of): (u64, u64),
     cluster: Uuid,

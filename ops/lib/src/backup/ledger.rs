@@ -32,6 +32,8 @@ pub const PENDING: &str = "erase-again";
 pub(super) const WITHDRAWALS: &str = "withdrawals";
 const FOLDER: &str = "erasures";
 const ORIGIN: &str = "origin";
+/// The file in which a standby notes, for each cluster, the index up to which its data has that cluster's erasures.
+const SETTLED: &str = "settled";
 /// The newest format that this binary writes and reads.
 const FORMAT: u32 = 1;
 const FILE_BYTES_MAX: u64 = 8 * 1024 * 1024;
@@ -142,6 +144,16 @@ impl Ledger {
         bytes.map(|bytes| decode::<Vec<Erased>>(path, &bytes).map(|_| bytes)).transpose()
     }
 
+    /// Returns the records of the first file that has erasures of `cluster` after the index `after`.
+    pub fn next_records(&self, cluster: Uuid, after: u64) -> Result<Vec<Erased>, BackupError> {
+        let names = self.medium.names(&self.of(cluster))?;
+        let Some(name) = names.iter().find(|name| range(name).is_some_and(|(_, through)| through > after)) else {
+            return Ok(Vec::new());
+        };
+        let path = self.of(cluster).join(name);
+        self.medium.read(&path, FILE_BYTES_MAX)?.map_or(Ok(Vec::new()), |bytes| decode(&path, &bytes))
+    }
+
     /// Removes the damaged files of a running cluster, which then writes their records again.
     pub fn remove_damaged(&self, cluster: Uuid) -> Result<(), BackupError> {
         for name in self.medium.names(&self.of(cluster))?.iter().filter(|name| range(name).is_some()) {
@@ -193,11 +205,11 @@ impl Pending {
 
     /// Copies the ledger's files whose erasures the data may lack. Returns the number of new files.
     pub fn add(&self, ledger: &Ledger) -> Result<usize, BackupError> {
-        let mut added = 0;
+        let (mut added, settled) = (0, self.settled()?);
         for cluster in
             ledger.medium.names(&ledger.folder)?.iter().filter_map(|name| Uuid::try_parse(name).ok())
         {
-            let known = if cluster == self.origin.cluster { self.origin.index } else { 0 };
+            let known = settled.get(&cluster).copied().unwrap_or(0);
             let files = ledger.medium.names(&ledger.of(cluster))?;
             for name in files.iter().filter(|name| range(name).is_some_and(|(_, through)| through > known)) {
                 let copy = self.directory.join(format!("{cluster}_{name}"));
@@ -210,6 +222,42 @@ impl Pending {
             }
         }
         Ok(added)
+    }
+
+    /// Returns, for each cluster, the index up to which the data is known to have its erasures.
+    fn settled(&self) -> Result<BTreeMap<Uuid, u64>, BackupError> {
+        let path = self.directory.join(SETTLED);
+        let noted = Medium::Directory.read(&path, FILE_BYTES_MAX)?.map(|bytes| decode(&path, &bytes));
+        let mut settled: BTreeMap<Uuid, u64> = noted.transpose()?.unwrap_or_default();
+        let own = settled.entry(self.origin.cluster).or_default();
+        *own = self.origin.index.max(*own);
+        Ok(settled)
+    }
+
+    /// Drops the files whose records the data has erased, for good. A standby does this while it follows, so that its
+    /// promotion has only the latest erasures to repeat.
+    pub fn settle(&self, is_erased: impl Fn(&Erased) -> Result<bool, BackupError>) -> Result<(), BackupError> {
+        let (mut settled, mut done) = (self.settled()?, Vec::new());
+        for file in self.files()? {
+            let named = file.split_once('_').and_then(|(id, rest)| Uuid::try_parse(id).ok().zip(range(rest)));
+            let Some((cluster, (after, through))) = named else { continue };
+            let known = settled.entry(cluster).or_default();
+            let all_erased = || -> Result<bool, BackupError> {
+                self.records(&file)?.iter().try_fold(true, |all, record| Ok(all && is_erased(record)?))
+            };
+            if through <= *known || (after <= *known && all_erased()?) {
+                *known = through.max(*known);
+                done.push(self.directory.join(file));
+            }
+        }
+        Medium::Directory.write(&self.directory.join(SETTLED), &encode(settled))?;
+        Medium::Directory.remove(&done)
+    }
+
+    /// Returns true if a standby has prepared the data. It has purged its disk as a running node does, so the node need
+    /// not wait for a purge.
+    pub fn is_warm(&self) -> bool {
+        self.directory.join(SETTLED).exists()
     }
 
     /// Returns the names of the files for [`Pending::records`].

@@ -199,7 +199,7 @@ impl Medium {
         let linked = written.and_then(|()| match fs::hard_link(&temporary, path) {
             // Some network file systems do not support hard links.
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
-                fs::copy(&temporary, path).map(drop)
+                File::create_new(path).and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
             }
             linked => linked,
         });

@@ -43,7 +43,7 @@ use uuid::Uuid;
 /// The name of the work directory that holds an unfinished restore.
 const WORK: &str = "restoring";
 /// The directory of the audit trail in a data directory.
-const TRAIL: &str = "trail";
+pub(crate) const TRAIL: &str = "trail";
 /// The number of entries applied per batch.
 const BATCH_ENTRIES: usize = 512;
 
@@ -338,10 +338,7 @@ fn replay(
     Ok(reached)
 }
 
-pub(super) fn apply(
-    state: &mut StateStore,
-    entries: &[okno_storage::log::LogEntry],
-) -> Result<(), BackupError> {
+pub(crate) fn apply(state: &mut StateStore, entries: &[okno_storage::log::LogEntry]) -> Result<(), BackupError> {
     let mut rest = entries;
     while !rest.is_empty() {
         let slice = &rest[..rest.len().min(BATCH_ENTRIES)];

@@ -63,12 +63,12 @@ fn status_response(status: &ClusterStatus, started_at: SystemTime) -> v1::GetSta
         NodePhase::Pinning { .. } => {
             status.phase.waiting_for().map(|(why, remedy)| (why, remedy.to_owned())).unwrap_or_default()
         }
-        NodePhase::Starting | NodePhase::Serving | NodePhase::Stopping => {
+        NodePhase::Starting | NodePhase::Serving | NodePhase::Closed { .. } | NodePhase::Stopping => {
             (status.alarms.join("; "), String::new())
         }
     };
     let phase = match &status.phase {
-        NodePhase::Starting => v1::NodePhase::Starting,
+        NodePhase::Starting | NodePhase::Closed { .. } => v1::NodePhase::Starting,
         NodePhase::Pinning { .. } => v1::NodePhase::Pinning,
         NodePhase::Serving => v1::NodePhase::Serving,
         NodePhase::Quarantined { .. } => v1::NodePhase::Quarantined,

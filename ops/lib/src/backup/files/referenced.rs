@@ -28,6 +28,11 @@ pub fn contains(view: &StateView, id: &Id) -> Result<bool, StorageError> {
     Ok(view.row(TABLE, &[], &key(id))?.is_some())
 }
 
+/// Returns true if the file is referenced and was not moved to the bucket, so that the nodes must hold it.
+pub fn is_local(view: &StateView, id: &Id) -> Result<bool, StorageError> {
+    Ok(contains(view, id)? && view.row(COLD_TABLE, &[], &key(id))?.is_none())
+}
+
 /// Returns the log index at which a file was last stored, held or released.
 pub fn touched_at(view: &StateView, id: &Id) -> Result<u64, StorageError> {
     Ok(view.root(&key(id))?.map_or(0, |(index, _)| index))
