@@ -44,7 +44,7 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/member-down.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/member-down.md
       - alert: OknoQuorumAtRisk
-        expr: 'count by (job) (up{job=~"okno.*"} == 1 unless on (job, instance) okno_cluster_phase{phase="quarantined"} == 1) <= floor(max by (job) (okno_cluster_members) / 2) + 1 and on (job) max by (job) (okno_cluster_members) > 1'
+        expr: 'count by (job) (up{job=~"okno.*"} == 1 unless on (job, instance) (okno_cluster_phase{phase="quarantined"} == 1 or okno_standby_follows)) <= floor(max by (job) (okno_cluster_members) / 2) + 1 and on (job) max by (job) (okno_cluster_members) > 1'
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -664,7 +664,7 @@ groups:
           runbook_url: file:///usr/share/doc/okno/runbooks/backup-overdue.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/backup-overdue.md
       - alert: OknoBackupAbsent
-        expr: 'count by (job) (up{job=~"okno.*"} == 1) unless on (job) okno_backup_age_seconds'
+        expr: 'count by (job) (up{job=~"okno.*"} == 1 unless on (job, instance) okno_standby_follows) unless on (job) okno_backup_age_seconds'
         for: 2h
         labels: {severity: warning}
         annotations:
@@ -692,6 +692,25 @@ groups:
           description: 'Recent writes or files may not be restorable if all nodes were lost now.'
           runbook_url: file:///usr/share/doc/okno/runbooks/archive-behind.md
           runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/archive-behind.md
+      - alert: OknoStandby
+        expr: 'max by (job, kind) (okno_alarm{kind=~"STANDBY_BEHIND|STANDBY_SILENT"}) == 1'
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby is behind or silent
+          summary_ru: Резервная площадка отстаёт или не отвечает
+          description: 'Alarm {{ $labels.kind }} is active: the second site could not take over at once.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/standby.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/standby.md
+      - alert: OknoSiteClosed
+        expr: 'okno_alarm{kind=~"SITE_UNCONFIRMED|SITE_FENCED|SITE_CONFLICT"} == 1'
+        labels: {severity: critical}
+        annotations:
+          summary: A node has closed for its standby, or two sites may be serving
+          summary_ru: Узел закрылся из-за резервной площадки, или работают две площадки
+          description: 'Alarm {{ $labels.kind }} is active on {{ $labels.instance }}.'
+          runbook_url: file:///usr/share/doc/okno/runbooks/site-fenced.md
+          runbook_url_ru: file:///usr/share/doc/okno/runbooks/ru/site-fenced.md
       - alert: OknoOnBattery
         expr: 'okno_alarm{kind="ON_BATTERY"} == 1'
         labels: {severity: warning}

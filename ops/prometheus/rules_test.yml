@@ -1818,6 +1818,29 @@ tests:
         eval_time: 30m
         exp_samples:
           - {labels: '{alertname="OknoErasureLedger"}', value: 1}
+  - name: the standby goes silent, and later the site is fenced
+    interval: 1m
+    input_series:
+      - {series: 'up{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_leader{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_cluster_members{job="okno",instance="n1"}', values: '1x300'}
+      - {series: 'okno_backup_age_seconds{job="okno",instance="n1"}', values: '3600x300'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="STANDBY_SILENT"}', values: '0x200 1x30 0x60'}
+      - {series: 'okno_alarm{job="okno",instance="n1",kind="SITE_FENCED"}', values: '0x250 1x40'}
+      - {series: 'up{job="okno-standby",instance="b1"}', values: '1x300'}
+      - {series: 'okno_standby_follows{job="okno-standby",instance="b1"}', values: '1x300'}
+    promql_expr_test:
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 190m
+        exp_samples: []
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 220m
+        exp_samples:
+          - {labels: '{alertname="OknoStandby"}', value: 1}
+      - expr: 'count by (alertname) (ALERTS{alertstate="firing"})'
+        eval_time: 260m
+        exp_samples:
+          - {labels: '{alertname="OknoSiteClosed"}', value: 1}
   - name: the data is not encrypted
     interval: 1m
     input_series:

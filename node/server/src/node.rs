@@ -8,6 +8,7 @@
 mod erasures;
 mod health;
 mod monitors;
+mod site;
 
 use self::monitors::{close_old_connections, follow_leader, report_health};
 use crate::{
@@ -19,7 +20,8 @@ use crate::{
     stores::{LockedDirectory, Started},
     tasks::{
         access_alarm, backups, case_migration, cluster_key, connectors, disk, encryption, feeds,
-        office_alarms, office_leases, power, power_notes, purge, report_mail, retention, scrub, watchdog,
+        office_alarms, office_leases, power, power_notes, purge, report_mail, retention, scrub,
+        site::while_open, watchdog,
     },
     wiring,
 };
@@ -115,7 +117,11 @@ pub fn run(settings: Settings) -> Result<()> {
         .enable_all()
         .build()
         .context("starting the network threads")?;
-    let outcome = runtime.block_on(serve(settings, logs));
+    let outcome = if crate::standby::is_standby(&settings) {
+        runtime.block_on(crate::standby::serve(settings, logs))
+    } else {
+        runtime.block_on(serve(settings, logs))
+    };
     // Remaining tasks must not delay the exit, because all durable state is already closed.
     runtime.shutdown_timeout(Duration::from_secs(1));
     outcome
@@ -308,7 +314,7 @@ impl Node {
         let roles = self.settings.web.second_factor_roles();
         let sessions = Sessions::new(backend.platform.clone(), backend.query.clone(), roles);
         let sessions = Arc::new(sessions.with_password_age_max(self.settings.web.password_age_max));
-        let clients_phase = self.start_backups(&backend)?;
+        let (clients_phase, site) = self.start_site(&backend, &mut metrics, self.start_backups(&backend)?)?;
         let middleware = |listener| {
             Arc::new(MiddlewareState {
                 listener,
@@ -321,6 +327,7 @@ impl Node {
                 security: Recorder::new(self.security.clone(), self.settings.security.record_reads),
                 metrics: calls.clone(),
                 served_by: served_by.clone(),
+                site: site.clone(),
                 leader: ArcSwap::from_pointee(None),
                 intake: self.intake.clone(),
                 traces: self.traces.clone(),
@@ -334,7 +341,7 @@ impl Node {
         self.serve_peers(sockets.peers, peer_service, &backend, peers_state, &peers_metrics);
         let listeners = [("clients", Arc::clone(&clients_metrics)), ("peers", peers_metrics)];
         self.start_data_tasks(&mut metrics, &backend);
-        let ops = self.ops(metrics, &backend, listeners, clients_phase);
+        let ops = self.ops(metrics, &backend, listeners, clients_phase.clone());
         let services = self
             .serve_clients(sockets.clients, &backend, &ops, clients_state.clone(), &clients_metrics)
             .await?;
@@ -410,11 +417,13 @@ impl Node {
             self.liveness.clone(),
             self.stop.clone(),
         ));
-        // A quarantined node starts no connectors.
+        // Neither a quarantined node nor one that has closed for a standby runs connectors.
         if self.home.is_some() {
             for (name, connector) in self.settings.connectors.clone() {
                 let connectors = self.connectors.clone();
-                self.tasks.spawn(connectors::keep(name, connector, connectors, self.stop.clone()));
+                let keep =
+                    move |stop| connectors::keep(name.clone(), connector.clone(), connectors.clone(), stop);
+                self.tasks.spawn(while_open(clients_phase.clone(), self.stop.clone(), keep));
             }
         }
         Ok(())

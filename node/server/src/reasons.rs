@@ -133,7 +133,11 @@ pub const REASONS: &[(&str, &str, &str)] = &[
     ("METHOD_NOT_ALLOWED", "PERMISSION_DENIED", "a certificate of this kind may not call the method"),
     ("METHOD_UNKNOWN", "PERMISSION_DENIED", "this server has no such method"),
     ("NODE_BEHIND", "UNAVAILABLE", "the node has not reached the resume token's index yet"),
-    ("NODE_CLOSED", "UNAVAILABLE", "the node accepts no calls: it is shutting down or quarantined, or a standby has or may have replaced its site"),
+    (
+        "NODE_CLOSED",
+        "UNAVAILABLE",
+        "the node accepts no calls: it is shutting down or quarantined, or a standby has or may have replaced its site",
+    ),
     ("NODE_NOT_READY", "UNAVAILABLE", "the node has not joined the cluster yet"),
     (
         "NODE_QUARANTINED",

@@ -161,6 +161,28 @@ const ALL: &[Advice] = &[
         "Run `oknoctl backup now`, verify the new backup, and replace the medium.",
     ),
     advice(
+        "standby",
+        "The second site is not ready",
+        "Сообщите инженеру сегодня: резервная площадка сейчас не сможет сразу принять работу. Приём не страдает.",
+        "Tell the engineer today: the second site could not take over at once. Visitors notice nothing.",
+    )
+    .remedy(
+        Area::Standby,
+        "Выполните `oknoctl standby status`. Запустите молчащие серверы; при разрыве в архиве выполните `oknoctl backup now`.",
+        "Run `oknoctl standby status`. Start the silent members; after a gap in the archive, run `oknoctl backup now`.",
+    ),
+    advice(
+        "site-fenced",
+        "This site has closed for the second one",
+        "Позвоните инженеру сейчас и ничего не перезапускайте. Офисы со своим сервером продолжают приём без связи.",
+        "Call the engineer now and restart nothing. Offices with a server of their own go on offline.",
+    )
+    .remedy(
+        Area::Standby,
+        "Выполните `oknoctl standby status`. Если переключения не было, восстановите связь с хранилищем копий; иначе оставьте площадку закрытой.",
+        "Run `oknoctl standby status`. If there was no promotion, repair the way to the backup target; otherwise leave this site closed.",
+    ),
+    advice(
         "archive-behind",
         "The archive is behind",
         "Сообщите инженеру, если не пройдёт за час. Приём не страдает.",

@@ -191,7 +191,13 @@ impl Client {
 
     fn of(settings: Settings, endpoints: Vec<Endpoint>) -> Self {
         let health = Endpoints::new(endpoints.len(), settings.start, settings.route);
-        let inner = Arc::new(Inner { settings, endpoints, health, replaced: RwLock::default(), began: Instant::now() });
+        let inner = Arc::new(Inner {
+            settings,
+            endpoints,
+            health,
+            replaced: RwLock::default(),
+            began: Instant::now(),
+        });
         Self { inner, on_behalf: None }
     }
 

@@ -283,7 +283,9 @@ where
             let outcome =
                 if rule.stream { Ok(call.await) } else { tokio::time::timeout_at(latest.into(), call).await };
             let response = match outcome {
-                Ok(Ok(Ok(response))) => state.unless_closed(rule, state.translate(response, language), language),
+                Ok(Ok(Ok(response))) => {
+                    state.unless_closed(rule, state.translate(response, language), language)
+                }
                 Ok(Ok(Err(never))) => match never {},
                 Ok(Err(_)) => {
                     tracing::error!(method = rule.method, "a call panicked");

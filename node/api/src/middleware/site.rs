@@ -38,13 +38,19 @@ pub(super) fn closed(reason: &str) -> Failure {
 impl MiddlewareState {
     /// Withholds the response of a call during which the node has closed, because the standby may lack its commit. A
     /// stream ends when the node closes.
-    pub(super) fn unless_closed(&self, rule: &Rule, response: Response<Body>, language: Language) -> Response<Body> {
+    pub(super) fn unless_closed(
+        &self,
+        rule: &Rule,
+        response: Response<Body>,
+        language: Language,
+    ) -> Response<Body> {
         let is_closed = |phase: &NodePhase| matches!(phase, NodePhase::Closed { .. });
         if rule.always || self.listener != Listener::Clients || code_of(&response) != 0 {
             return response;
         }
         if !rule.stream {
-            let withheld = is_closed(&self.phase.borrow()).then(|| Failure::Unknown { reason: "NODE_CLOSED".into() });
+            let withheld =
+                is_closed(&self.phase.borrow()).then(|| Failure::Unknown { reason: "NODE_CLOSED".into() });
             return withheld.map_or(response, |failure| failure.status(language).into_http());
         }
         let mut phases = self.phase.clone();

@@ -87,6 +87,12 @@ kinds! {
     BACKUP_FAILED: Warning, false, "backup-overdue", "Резервное копирование не удалось";
     BACKUP_TARGET: Warning, false, "backup-overdue", "Место для резервных копий недоступно или лежит на том же диске";
     ARCHIVE_BEHIND: Warning, false, "archive-behind", "Архив журнала отстаёт";
+    // The second site.
+    STANDBY_BEHIND: Warning, false, "standby", "Резервная площадка отстаёт или не готова принять работу";
+    STANDBY_SILENT: Warning, false, "standby", "Резервная площадка не отвечает";
+    SITE_UNCONFIRMED: Alarm, true, "site-fenced", "Сервер закрыт: он не может проверить, не приняла ли работу резервная площадка";
+    SITE_FENCED: Alarm, true, "site-fenced", "Эта площадка закрыта: работу принимает резервная";
+    SITE_CONFLICT: Alarm, false, "site-fenced", "Работу могут принимать две площадки одновременно";
     // Erasure, encryption and proof (R-S4, R-S7, R-I21).
     ERASURE_LEDGER_BEHIND: Alarm, false, "erasure-ledger", "Сведения об уничтоженных данных не записываются в хранилище резервных копий";
     ERASURES_PENDING: Alarm, false, "erasure-ledger", "Восстановленный сервер не работает, пока снова не уничтожит уничтоженные ранее данные";

@@ -238,6 +238,12 @@ described! {
     Gauge "okno_security_log_failed" "1 once the security log cannot be written";
     Gauge "okno_security_siem_backlog" "Security events that wait to be sent to the SIEM; 0 if none is configured";
     Gauge "okno_signer_up" "1 while the signer on this node's host answers; absent if none is configured";
+    Gauge "okno_standby_files_missing" "On a standby's host, files that it is known to lack";
+    Gauge "okno_standby_follows" "1 on a standby's host until it is promoted";
+    Gauge "okno_standby_index" "On a standby's host, index of the last log entry that it has applied";
+    Gauge "okno_standby_known" "Standbys that this node knows";
+    Gauge "okno_standby_lag_seconds" "Age of a standby's data: of this host, or on a node of the member that is furthest behind";
+    Gauge "okno_standby_silent_members" "Members of a standby that have stopped reporting";
     Counter "okno_storage_rocksdb_background_errors_total" "Errors in flushes and compactions";
     Gauge "okno_storage_rocksdb_block_cache_bytes" "Memory used by the block cache";
     Gauge "okno_storage_rocksdb_delayed_write_bytes_per_second" "Rate to which writes are throttled; 0 if they are not throttled";

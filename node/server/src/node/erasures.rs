@@ -7,7 +7,10 @@ use crate::tasks::{
     erasure_ledger::{self, repeat::Repeat},
 };
 use anyhow::{Context, Result};
-use okno_ops::backup::ledger::Pending;
+use okno_ops::{
+    backup::ledger::Pending,
+    standby::{local::Promoted, site::Cut},
+};
 use tokio::sync::watch;
 
 impl Node {
@@ -30,8 +33,10 @@ impl Node {
         // The purge must truncate the log. No archive needs it, because a new cluster has no backup yet.
         self.cluster.set_archived(u64::MAX);
         let repeated = CancellationToken::new();
-        self.tasks
-            .spawn(Repeat::new(backend.clone(), pending, places, repeated.clone()).run(self.alarms.clone()));
+        let promoted = Promoted::open(&self.settings.node.data_dir, self.cluster.status().cluster)?;
+        let lossless = promoted.is_some_and(|promoted| matches!(promoted.cut, Cut::Lossless(_)));
+        let repeat = Repeat::new(backend.clone(), pending, places, repeated.clone()).lossless(lossless);
+        self.tasks.spawn(repeat.run(self.alarms.clone()));
 
         let (sender, phases) = watch::channel(NodePhase::Starting);
         let (cluster, mut backups) = (self.cluster.clone(), self.backups.clone());

@@ -33,7 +33,7 @@ use okno_infra::{
     tls::TlsSection,
     traces::TracingSection,
 };
-use okno_ops::{backup::BackupSection, disk::DiskSection, power::PowerSection};
+use okno_ops::{backup::BackupSection, disk::DiskSection, power::PowerSection, standby::StandbySection};
 use okno_runtime::ActorsSection;
 use okno_settings::{InvalidSetting, between, section};
 use okno_storage::{files::KEY_NAME, rocks::StorageSection};
@@ -69,6 +69,7 @@ section! {
         files: FilesSection = FilesSection::default();
         signer: SignerSection = SignerSection::default();
         backup: BackupSection = BackupSection::default();
+        standby: StandbySection = StandbySection::default();
         encryption: EncryptionSection = EncryptionSection::default();
         proof: ProofSection = ProofSection::default();
         power: PowerSection = PowerSection::default();
@@ -88,6 +89,7 @@ fn check_sections(settings: &Settings) -> Result<(), InvalidSetting> {
             "expected another bucket or prefix than backup.bucket.url",
         ));
     }
+    crate::standby::check_settings(settings)?;
     crate::tasks::encryption::check_backups(settings)?;
     crate::tasks::connectors::check_names(settings.connectors.keys())
 }

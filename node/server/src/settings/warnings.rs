@@ -55,6 +55,7 @@ pub fn warnings(settings: &Settings) -> Vec<Finding> {
     for path in settings.backup.more_files.iter().filter(|path| !exists(path)) {
         fault("backup.more_files", format!("there is no {}", path.display()));
     }
+    found.extend(crate::standby::fault(settings).map(Finding::fault));
     found
 }
 

@@ -22,4 +22,5 @@ pub mod report_mail;
 pub mod retention;
 pub mod scrub;
 pub mod signer_alarms;
+pub mod site;
 pub mod watchdog;

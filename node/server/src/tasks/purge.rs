@@ -9,6 +9,7 @@ use okno_cluster::api::Proposer;
 use okno_domain::time::DAY_MS;
 use okno_infra::alarms::{Alarms, kinds::PURGE_FAILS};
 use okno_settings::{at_least, section};
+use okno_storage::{error::StorageError, keys, state::StateReader};
 use std::{
     path::{Path, PathBuf},
     sync::Arc,
@@ -60,7 +61,7 @@ async fn purge(backend: &Arc<NodeBackend>, alarms: &Alarms, interval: Duration, 
     // Nodes come due at different times, so that their disks are not all busy at once.
     let share = u32::try_from(backend.node_id % 4).unwrap_or(0);
     let interval_ms = i64::try_from((interval - interval / 16 * share).as_millis()).unwrap_or(i64::MAX);
-    let mut last_ms = std::fs::read_to_string(file).ok().and_then(|text| text.trim().parse().ok());
+    let mut last_ms = purged_at(file);
     let mut failed_before = false;
     loop {
         tokio::time::sleep(interval.min(RETRY_AFTER)).await;
@@ -87,6 +88,36 @@ async fn purge(backend: &Arc<NodeBackend>, alarms: &Alarms, interval: Duration, 
             Err(failure) => tracing::error!(?failure, "the remains of erased records are still on this disk"),
         }
     }
+}
+
+fn purged_at(file: &Path) -> Option<i64> {
+    std::fs::read_to_string(file).ok().and_then(|text| text.trim().parse().ok())
+}
+
+/// Purges a standby's database when a node would, and returns the pause before the next call. The primary has redacted
+/// the journal, and a standby has no log. Blocks.
+pub fn standby_turn(reader: Option<&StateReader>, settings: &PurgeSection, data_dir: &Path) -> Duration {
+    let (file, pause) = (data_dir.join(FILE), settings.interval.min(RETRY_AFTER));
+    let Some(reader) = reader else { return pause };
+    let times = || -> Result<Option<(i64, i64)>, StorageError> {
+        let view = reader.view();
+        let time = |key: Option<bytes::Bytes>| -> Result<Option<i64>, StorageError> {
+            let Some(key) = key else { return Ok(None) };
+            Ok(view.journal(keys::journal_index(&key)?.saturating_sub(1), 1)?.pop().map(|row| row.time_ms))
+        };
+        let first = view.rows(keys::TABLE_BY_INDEX, &[], &[], None, 1)?.pop().map(|(key, _)| key);
+        Ok(time(first)?.zip(time(view.last_row(keys::TABLE_BY_INDEX)?)?))
+    };
+    let (interval_ms, now_ms) =
+        (i64::try_from(settings.interval.as_millis()).unwrap_or(i64::MAX), reader.applied().1);
+    let due =
+        times().map(|times| times.is_some_and(|times| is_due(times, purged_at(&file), interval_ms, now_ms)));
+    match due.and_then(|due| if due { reader.purge().map(|()| true) } else { Ok(false) }) {
+        Ok(false) => {}
+        Ok(true) => drop(std::fs::write(file, now_ms.to_string())),
+        Err(error) => tracing::error!(%error, "the remains of erased records are still on this disk"),
+    }
+    pause
 }
 
 /// Returns the times of the first and the latest erasure, if there was any.

@@ -98,6 +98,7 @@ mod restore_files;
 mod scans;
 mod signatures;
 mod spreadsheet;
+mod standby;
 mod support;
 mod survey;
 mod top;
@@ -256,6 +257,9 @@ pub enum Command {
     Restore(restore::RestoreArgs),
     /// Upload the scans and forms that a running cluster is missing from a backup, newest first
     RestoreFiles(restore_files::RestoreFilesArgs),
+    /// Show, promote and rehearse the warm standby at a second site; works on the backup target
+    #[command(subcommand)]
+    Standby(standby::StandbyCommand),
     /// Benchmark the cluster through its public API
     Bench(bench::BenchArgs),
     /// Turn the only surviving member into a single-node cluster; works offline on its data directory
@@ -321,6 +325,7 @@ impl Command {
             | Self::Backup(_)
             | Self::Restore(_)
             | Self::RestoreFiles(_)
+            | Self::Standby(_)
             | Self::Completion { .. }
             | Self::Paper { .. } => None,
         }
@@ -506,6 +511,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     let command = match cli.command {
         // These commands contact no node, since none may be left.
         Command::Restore(args) => return restore::run(args, cli.output),
+        Command::Standby(command) => return standby::run(command, cli.output, cli.yes),
         Command::Proof(proof::ProofCommand::Verify(args)) => {
             return proof::verify(&args, &cli.connection, cli.output);
         }
@@ -574,6 +580,7 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         | Command::Proof(proof::ProofCommand::Verify(_))
         | Command::Recover(_)
         | Command::Restore(_)
+        | Command::Standby(_)
         | Command::Completion { .. }
         | Command::Paper { .. } => Ok(()),
     }

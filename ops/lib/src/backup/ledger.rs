@@ -147,7 +147,8 @@ impl Ledger {
     /// Returns the records of the first file that has erasures of `cluster` after the index `after`.
     pub fn next_records(&self, cluster: Uuid, after: u64) -> Result<Vec<Erased>, BackupError> {
         let names = self.medium.names(&self.of(cluster))?;
-        let Some(name) = names.iter().find(|name| range(name).is_some_and(|(_, through)| through > after)) else {
+        let Some(name) = names.iter().find(|name| range(name).is_some_and(|(_, through)| through > after))
+        else {
             return Ok(Vec::new());
         };
         let path = self.of(cluster).join(name);
@@ -236,7 +237,10 @@ impl Pending {
 
     /// Drops the files whose records the data has erased, for good. A standby does this while it follows, so that its
     /// promotion has only the latest erasures to repeat.
-    pub fn settle(&self, is_erased: impl Fn(&Erased) -> Result<bool, BackupError>) -> Result<(), BackupError> {
+    pub fn settle(
+        &self,
+        is_erased: impl Fn(&Erased) -> Result<bool, BackupError>,
+    ) -> Result<(), BackupError> {
         let (mut settled, mut done) = (self.settled()?, Vec::new());
         for file in self.files()? {
             let named = file.split_once('_').and_then(|(id, rest)| Uuid::try_parse(id).ok().zip(range(rest)));

@@ -198,9 +198,8 @@ impl Medium {
         let written = file.write_all(bytes).and_then(|()| file.sync_all());
         let linked = written.and_then(|()| match fs::hard_link(&temporary, path) {
             // Some network file systems do not support hard links.
-            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => {
-                File::create_new(path).and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all()))
-            }
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => File::create_new(path)
+                .and_then(|mut file| file.write_all(bytes).and_then(|()| file.sync_all())),
             linked => linked,
         });
         fs::remove_file(&temporary).map_err(BackupError::io(&temporary))?;

@@ -121,7 +121,11 @@ pub fn install(
 }
 
 /// Writes the identity file of a directory whose database is in place. It appears whole or not at all.
-pub(crate) fn write_identity(directory: &Path, node_id: u64, first: &IdentityRecord) -> Result<(), BackupError> {
+pub(crate) fn write_identity(
+    directory: &Path,
+    node_id: u64,
+    first: &IdentityRecord,
+) -> Result<(), BackupError> {
     let incarnation = first.pins.iter().find(|(id, _)| *id == node_id).map(|(_, i)| *i);
     let incarnation = incarnation
         .ok_or_else(|| BackupError::Refused(format!("node {node_id} is not among the members")))?;

@@ -338,7 +338,10 @@ fn replay(
     Ok(reached)
 }
 
-pub(crate) fn apply(state: &mut StateStore, entries: &[okno_storage::log::LogEntry]) -> Result<(), BackupError> {
+pub(crate) fn apply(
+    state: &mut StateStore,
+    entries: &[okno_storage::log::LogEntry],
+) -> Result<(), BackupError> {
     let mut rest = entries;
     while !rest.is_empty() {
         let slice = &rest[..rest.len().min(BATCH_ENTRIES)];

@@ -54,7 +54,9 @@ pub fn choose_standby(sites: &Sites, to: Option<Uuid>) -> Result<Uuid, BackupErr
         (Some(to), _) if standbys.contains(&to) => Ok(to),
         (Some(to), _) => refuse(format!("the cluster has no standby {to}; it has: {}", list(&standbys))),
         (None, [only]) => Ok(*only),
-        (None, _) => refuse(format!("the cluster has several standbys, name one with --to: {}", list(&standbys))),
+        (None, _) => {
+            refuse(format!("the cluster has several standbys, name one with --to: {}", list(&standbys)))
+        }
     }
 }
 
@@ -78,22 +80,32 @@ impl Observed {
     pub fn check(&self, standby: Uuid, consent: Consent) -> Result<(), BackupError> {
         let (members, running) = (self.after.members_of(standby), self.running_members(standby));
         if let Some(pair) = running.windows(2).find(|pair| pair[0].members != pair[1].members) {
-            return refuse(format!("members {} and {} differ in standby.members", pair[0].node, pair[1].node));
+            return refuse(format!(
+                "members {} and {} differ in standby.members",
+                pair[0].node, pair[1].node
+            ));
         }
         let problem = |id: &u64| match running.iter().find(|report| report.node == *id) {
             None => Some(format!("member {id} is not running")),
             Some(report) => match (&report.problem, report.stage) {
                 (Some(_), Stage::Following) if consent.accept_loss => None,
-                (Some(problem), _) => Some(format!("member {id} has the data up to entry {}: {problem}", report.index)),
+                (Some(problem), _) => {
+                    Some(format!("member {id} has the data up to entry {}: {problem}", report.index))
+                }
                 (None, Stage::Seeding) => Some(format!("member {id} is still reading a backup")),
                 (None, _) => None,
             },
         };
         let problems: Vec<String> = members.iter().filter_map(problem).collect();
         if 2 * problems.len() >= members.len() {
-            let has_gap = running.iter().any(|report| report.problem.is_some() && report.stage == Stage::Following);
-            let advice = if has_gap { "\n--accept-loss promotes the standby with the data that it has" } else { "" };
-            return refuse(format!("most members of the standby are not ready:\n{}{advice}", problems.join("\n")));
+            let has_gap =
+                running.iter().any(|report| report.problem.is_some() && report.stage == Stage::Following);
+            let advice =
+                if has_gap { "\n--accept-loss promotes the standby with the data that it has" } else { "" };
+            return refuse(format!(
+                "most members of the standby are not ready:\n{}{advice}",
+                problems.join("\n")
+            ));
         }
         let primary = self.running_primary();
         if !primary.is_empty() && !consent.switchover {
@@ -102,7 +114,8 @@ impl Observed {
                 list(&primary)
             ));
         }
-        let all_answer = !primary.is_empty() && self.after.primary().iter().all(|(id, _)| primary.contains(id));
+        let all_answer =
+            !primary.is_empty() && self.after.primary().iter().all(|(id, _)| primary.contains(id));
         let unguarded = self.after.unguarded(standby).filter(|_| !all_answer);
         let elsewhere = self.after.primary().iter().any(|(_, beat)| beat.is_some_and(|beat| beat.elsewhere));
         match (unguarded, elsewhere) {
@@ -120,7 +133,12 @@ impl Observed {
 
 /// Begins the promotion of `standby`. Returns its fence, and false if another command had begun it. Fails if another
 /// standby is being promoted.
-pub fn begin(site: &Site, seen: &Sites, standby: Uuid, consent: Consent) -> Result<(Fence, bool), BackupError> {
+pub fn begin(
+    site: &Site,
+    seen: &Sites,
+    standby: Uuid,
+    consent: Consent,
+) -> Result<(Fence, bool), BackupError> {
     let (fence, is_own) = site.fence(seen, standby)?;
     if fence.standby != standby {
         return refuse(format!("standby {} is promoted already, so standby {standby} is not", fence.standby));

@@ -105,7 +105,8 @@ impl FileFollower {
                     // After a promotion, old files may be only in an earlier cluster's folder.
                     let target = Target::of(folder);
                     let others = target.clusters()?.into_iter().filter(|cluster| *cluster != folder.cluster);
-                    folders = [folder.cluster].into_iter().chain(others).map(|id| target.folder(id)).collect();
+                    folders =
+                        [folder.cluster].into_iter().chain(others).map(|id| target.folder(id)).collect();
                 }
                 // A file that fails is counted, and the next comparison tries it again.
                 let brought = self.bring(&folders, &id, identities);
@@ -200,13 +201,24 @@ impl FileFollower {
             let (manifest, forms) = (Manifest::load(folder, &newest)?, StoredForms::on(folder)?);
             let (trail, temporary) = (self.data.join(TRAIL), self.data.join("trail.new"));
             let (sealed, observer) = (manifest.encrypted().then_some(identities), &NoObserver);
-            let mut progress = Progress { observer, throttle: Throttle::new(0), phase: Phase::Read, done: 0, total: 0 };
+            let mut progress =
+                Progress { observer, throttle: Throttle::new(0), phase: Phase::Read, done: 0, total: 0 };
             make_folder(&trail)?;
             for (name, file) in manifest.trail() {
                 if !trail.join(name).metadata().is_ok_and(|found| found.len() == file.size) {
                     remove(&temporary)?;
-                    fetch(folder, sealed, &manifest.recipients_name, file, &forms, Some(&temporary), &mut progress)?;
-                    File::open(&temporary).and_then(|file| file.sync_all()).map_err(BackupError::io(&temporary))?;
+                    fetch(
+                        folder,
+                        sealed,
+                        &manifest.recipients_name,
+                        file,
+                        &forms,
+                        Some(&temporary),
+                        &mut progress,
+                    )?;
+                    File::open(&temporary)
+                        .and_then(|file| file.sync_all())
+                        .map_err(BackupError::io(&temporary))?;
                     rename_durably(&temporary, &trail.join(name))?;
                 }
             }

@@ -68,7 +68,8 @@ pub struct Promoted {
 
 pub(super) fn load<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, BackupError> {
     let Some(bytes) = Medium::Directory.read(path, FILE_BYTES_MAX)? else { return Ok(None) };
-    serde_json::from_slice(&bytes).map_err(|error| BackupError::damaged(path.display().to_string(), error.to_string()))
+    serde_json::from_slice(&bytes)
+        .map_err(|error| BackupError::damaged(path.display().to_string(), error.to_string()))
 }
 
 pub(super) fn save(path: &Path, value: &impl Serialize) -> Result<(), BackupError> {

@@ -123,7 +123,8 @@ impl Standby {
     }
 
     fn folder(&self) -> Result<Folder, BackupError> {
-        let (target, of, found) = (Target::open(self.plan.place.clone())?, self.plan.seat.of, self.shared().found);
+        let (target, of, found) =
+            (Target::open(self.plan.place.clone())?, self.plan.seat.of, self.shared().found);
         let folder = if found { target.folder(of) } else { target.choose(Some(of))? };
         self.shared().found = true;
         Ok(folder)
@@ -136,6 +137,10 @@ impl Standby {
     /// Returns the replica's state, once there is one.
     pub fn reader(&self) -> Option<StateReader> {
         self.shared().reader.clone()
+    }
+
+    pub fn set_host_problem(&self, problem: Option<String>) {
+        self.shared().report.host_problem = problem;
     }
 
     /// Writes the member's report to the target.
@@ -218,12 +223,15 @@ impl Follower {
         }
         let identities = &self.standby.plan.identities;
         if manifest.encrypted() && identities.is_empty() {
-            return refuse("the backups are encrypted: set standby.identity to the file with their secret key");
+            return refuse(
+                "the backups are encrypted: set standby.identity to the file with their secret key",
+            );
         }
         tracing::info!(backup = manifest.id, bytes = manifest.bytes(), "the standby reads a backup");
         self.standby.shared().report.stage = Stage::Seeding;
         let seeded = replica::seed(&mut self.local, folder, manifest, identities, &NoObserver);
-        self.failed_seed = seeded.as_ref().err().map(|why| (manifest.id.clone(), Instant::now(), why.to_string()));
+        self.failed_seed =
+            seeded.as_ref().err().map(|why| (manifest.id.clone(), Instant::now(), why.to_string()));
         seeded
     }
 
@@ -236,7 +244,8 @@ impl Follower {
         let end = replica.archive_end(&site.0);
         let sites = site.read()?;
         self.check_turn_is_ours(&sites)?;
-        standby.shared().report.stage = if sites.fence().is_some() { Stage::Promoting } else { Stage::Following };
+        standby.shared().report.stage =
+            if sites.fence().is_some() { Stage::Promoting } else { Stage::Following };
         let has_more = end.as_ref().is_ok_and(|end| *end > before);
         let outcome = end.and_then(|end| match sites.fence() {
             None => self.follow(replica, &site.0, &sites, end),
@@ -253,9 +262,11 @@ impl Follower {
             self.stalled_turns = 0;
             let helps = |backup: u64| backup > index || sites.cut().is_some_and(|cut| index > cut);
             // An id ends in the backup's index, which spares reading the manifests.
-            let indexes = site.0.backup_ids()?.into_iter().filter_map(|id| id.rsplit('-').next()?.parse().ok());
+            let indexes =
+                site.0.backup_ids()?.into_iter().filter_map(|id| id.rsplit('-').next()?.parse().ok());
             if indexes.into_iter().any(helps)
-                && let Some(manifest) = newest_backup(&site.0, sites.cut())?.filter(|found| helps(found.index))
+                && let Some(manifest) =
+                    newest_backup(&site.0, sites.cut())?.filter(|found| helps(found.index))
             {
                 return self.seed(&site.0, &manifest).map(|()| Turn::Reseeded);
             }
@@ -282,7 +293,13 @@ impl Follower {
         }
     }
 
-    fn follow(&mut self, replica: &mut Replica, folder: &Folder, sites: &Sites, end: u64) -> Result<Turn, BackupError> {
+    fn follow(
+        &mut self,
+        replica: &mut Replica,
+        folder: &Folder,
+        sites: &Sites,
+        end: u64,
+    ) -> Result<Turn, BackupError> {
         let (standby, target) = (&self.standby, Target::of(folder));
         replica.replay(folder, end, &standby.plan.identities, |position| standby.reached(position))?;
         // An idle primary commits rarely, but its heartbeats say that there is nothing more.
@@ -294,7 +311,9 @@ impl Follower {
         if self.turns.is_multiple_of(LEDGER_TURNS) {
             let own = standby.plan.seat.cluster;
             if target.clusters()?.contains(&own) || generation::is_claimed(folder, own)? {
-                return refuse(format!("cluster.id {own} was used before: give all members of the standby a new one"));
+                return refuse(format!(
+                    "cluster.id {own} was used before: give all members of the standby a new one"
+                ));
             }
             replica.follow_ledger(&self.local, Some(&target))?;
         }
@@ -312,20 +331,19 @@ impl Follower {
     ) -> Result<Turn, BackupError> {
         let standby = self.standby.clone();
         let Plan { seat, identities, .. } = &standby.plan;
-        let cut = match sites.cut() {
-            Some(cut) => cut,
-            None => {
-                let Some(proposal) = self.propose(replica, &site.0, sites, fence, end)? else {
-                    return Ok(Turn::Continue);
-                };
-                // Any other decision is reported in the next turn.
-                let Cut::At(cut) = site.cut(seat.cluster, Cut::At(proposal))? else { return Ok(Turn::Continue) };
-                cut
-            }
+        let decision = match sites.cuts.get(&seat.cluster) {
+            Some(decision) => *decision,
+            None => match self.propose(replica, &site.0, sites, fence, end)? {
+                Some(proposal) => site.cut(seat.cluster, proposal)?,
+                None => return Ok(Turn::Continue),
+            },
         };
+        // Any other decision is reported in the next turn.
+        let (Cut::At(cut) | Cut::Lossless(cut)) = decision else { return Ok(Turn::Continue) };
         replica.replay(&site.0, cut, identities, |position| standby.reached(position))?;
         if replica.position().index > cut {
-            let detail = format!("it has entries after {cut}, where the others continue, and needs an older backup");
+            let detail =
+                format!("it has entries after {cut}, where the others continue, and needs an older backup");
             return Err(BackupError::damaged("the standby's database", detail));
         }
         self.files_turns += 1;
@@ -344,11 +362,11 @@ impl Follower {
         if claimed.unrecorded {
             return refuse("the target cannot record the new cluster's generation: it is full or read-only");
         }
-        replica.decide(&mut self.local, Cut::At(cut), claimed.generation)?;
+        replica.decide(&mut self.local, decision, claimed.generation)?;
         replica.become_node(&self.local, false).map(|()| Turn::Promoted)
     }
 
-    /// Returns the index after which the standby should continue, or `None` while the primary may still serve.
+    /// Returns the cut that this member proposes, or `None` while the primary may still serve.
     fn propose(
         &mut self,
         replica: &mut Replica,
@@ -356,9 +374,10 @@ impl Follower {
         sites: &Sites,
         fence: &Fence,
         end: u64,
-    ) -> Result<Option<u64>, BackupError> {
+    ) -> Result<Option<Cut>, BackupError> {
         let plan = &self.standby.plan;
-        let seen = self.fenced.filter(|(number, _)| *number == fence.number).map_or_else(Instant::now, |(_, at)| at);
+        let seen =
+            self.fenced.filter(|(number, _)| *number == fence.number).map_or_else(Instant::now, |(_, at)| at);
         self.fenced = Some((fence.number, seen));
         let primary = sites.primary();
         let closed: Vec<u64> = primary
@@ -366,10 +385,12 @@ impl Follower {
             .filter_map(|(_, beat)| beat.and_then(|beat| beat.closed))
             .filter_map(|(number, index)| (number == fence.number).then_some(index))
             .collect();
-        let leases = primary.iter().filter_map(|(_, beat)| *beat).map(|beat| Duration::from_millis(beat.lease_ms));
+        let leases =
+            primary.iter().filter_map(|(_, beat)| *beat).map(|beat| Duration::from_millis(beat.lease_ms));
         // The tenth allows for clocks that run at different rates, and for the time that a node needs to close.
         let expired = seen.elapsed() >= leases.fold(plan.lease, Duration::max) / 10 * 11;
-        if closed.is_empty() || closed.len() < primary.len() {
+        let all_closed = !closed.is_empty() && closed.len() == primary.len();
+        if !all_closed {
             match sites.unguarded(fence.standby) {
                 _ if !expired => return Ok(None),
                 Some(why) if !sites.forced.contains(&fence.standby) => {
@@ -381,24 +402,30 @@ impl Follower {
         let accepted = sites.loss_accepted.contains(&fence.standby);
         let (reach, damage) = replica.reach(folder, &plan.identities)?;
         let is_recent = |report: &&Report| !accepted || between_ms(report.at_ms, now_ms()) < REPORT_AGE_MAX;
-        if let Some(ahead) = sites.reports_of(fence.standby).filter(is_recent).find(|other| other.index > reach) {
+        if let Some(ahead) =
+            sites.reports_of(fence.standby).filter(is_recent).find(|other| other.index > reach)
+        {
             return Err(damage.unwrap_or_else(|| replica::gap(reach, ahead.index)));
         }
         let acknowledged = closed.into_iter().max().unwrap_or(0);
         match damage {
-            _ if accepted && (expired || reach < end) => Ok(Some(reach)),
+            _ if all_closed && reach >= acknowledged => Ok(Some(Cut::Lossless(reach))),
+            _ if accepted && (expired || reach < end) => Ok(Some(Cut::At(reach))),
             Some(damage) => Err(damage),
             None if reach < end => Err(replica::gap(reach, end)),
-            None if reach >= acknowledged => Ok(Some(reach)),
+            None if reach >= acknowledged => Ok(Some(Cut::At(reach))),
             None if !expired => Ok(None),
-            None => refuse(format!("the primary closed at entry {acknowledged}, but its archive ends at {reach}")),
+            None => {
+                refuse(format!("the primary closed at entry {acknowledged}, but its archive ends at {reach}"))
+            }
         }
     }
 }
 
 /// Returns the newest readable backup that is not later than the cut.
 fn newest_backup(folder: &Folder, cut: Option<u64>) -> Result<Option<Manifest>, BackupError> {
-    let usable = manifest::readable(folder)?.into_iter().filter(|found| cut.is_none_or(|cut| found.index <= cut));
+    let usable =
+        manifest::readable(folder)?.into_iter().filter(|found| cut.is_none_or(|cut| found.index <= cut));
     Ok(usable.max_by_key(|found| found.index))
 }
 
@@ -412,7 +439,12 @@ impl Promoted {
         let (site, own) = (Site(target.folder(self.seat.of)), self.seat.cluster);
         let (fence, _) = match site.cut(own, self.cut)? {
             cut if cut == self.cut => site.fence(&site.read()?, own)?,
-            Cut::Never => return Ok(Some(format!("this standby was forgotten, so cluster {} may serve too", self.seat.of))),
+            Cut::Never => {
+                return Ok(Some(format!(
+                    "this standby was forgotten, so cluster {} may serve too",
+                    self.seat.of
+                )));
+            }
             _ => return Ok(Some("other members of this standby were promoted separately".to_owned())),
         };
         if fence.standby != own {

@@ -69,16 +69,25 @@ pub fn rehearse(
     observer: &dyn Observer,
 ) -> Result<Rehearsed, BackupError> {
     if let Some(name) = volume::contents(into).map_err(BackupError::io(into))?.first() {
-        return refuse(format!("{} is not empty (it holds {name:?}): a rehearsal needs a spare directory", into.display()));
+        return refuse(format!(
+            "{} is not empty (it holds {name:?}): a rehearsal needs a spare directory",
+            into.display()
+        ));
     }
     let Some(manifest) = manifest::readable(folder)?.pop() else {
         return refuse(format!("cluster {} has no backup on the target yet", folder.cluster));
     };
     let (began, target, node) = (Instant::now(), Target::of(folder), member.node_id);
-    let seat = Seat { of: folder.cluster, cluster: Uuid::new_v4(), node, members: [(node, member.peer_address)].into() };
+    let seat = Seat {
+        of: folder.cluster,
+        cluster: Uuid::new_v4(),
+        node,
+        members: [(node, member.peer_address)].into(),
+    };
     let mut local = Local::open(into, seat)?;
     replica::seed(&mut local, folder, &manifest, identities, observer)?;
-    let mut replica = Replica::open(&local, &low_memory_options())?.ok_or_else(|| BackupError::missing(into))?;
+    let mut replica =
+        Replica::open(&local, &low_memory_options())?.ok_or_else(|| BackupError::missing(into))?;
     let catch_up = |replica: &mut Replica| {
         let end = replica.archive_end(folder)?;
         replica.replay(folder, end, identities, |at| observer.progress(Phase::Replay, at.index, end))
@@ -109,7 +118,8 @@ pub fn promote_alone<E: From<BackupError>>(
     if local.record.decided.is_some() {
         return Err(refused("is being promoted already: start the service, and it finishes that").into());
     }
-    let replica = Replica::open(&local, &low_memory_options())?.ok_or_else(|| refused("has no database yet"))?;
+    let replica =
+        Replica::open(&local, &low_memory_options())?.ok_or_else(|| refused("has no database yet"))?;
     confirm(&local.record.seat, replica.position().index, replica.position().time_ms)?;
     let generation = recovered_generation(replica.generation(), local.record.seat.node);
     Ok(finish(local, &replica, None, generation)?)

@@ -64,7 +64,7 @@ pub(super) fn seed(
 pub(super) fn gap(reached: u64, end: u64) -> BackupError {
     let detail = format!(
         "entry {} is missing, but there are entries up to {end}; the standby goes on by itself after a new backup \
-         (`oknoctl backup create`)",
+         (`oknoctl backup now`)",
         reached + 1
     );
     BackupError::damaged("a gap in the archive", detail)
@@ -99,7 +99,9 @@ impl Replica {
 
     /// Returns the archive's last index, or 0. Fails if the archive ends here with another hash chain.
     pub fn archive_end(&mut self, folder: &Folder) -> Result<u64, BackupError> {
-        let Some(last) = archive::last_segment(folder, self.lineage.generation, self.segment)? else { return Ok(0) };
+        let Some(last) = archive::last_segment(folder, self.lineage.generation, self.segment)? else {
+            return Ok(0);
+        };
         if last.to <= self.position().index {
             self.segment = last.from;
         }
@@ -111,13 +113,24 @@ impl Replica {
 
     /// Verifies the archive after the replica's position without applying it. Returns the last index that can be
     /// reached, and the damage that ends the archive there, if any.
-    pub fn reach(&self, folder: &Folder, identities: &Identities) -> Result<(u64, Option<BackupError>), BackupError> {
+    pub fn reach(
+        &self,
+        folder: &Folder,
+        identities: &Identities,
+    ) -> Result<(u64, Option<BackupError>), BackupError> {
         let (mut reach, chain) = (self.position().index, hex::encode(self.position().chain));
         let (generation, after) = (self.lineage.generation, (reach, chain.as_str()));
-        let read = archive::read_from(folder, (generation, self.segment), after, identities, &NoObserver, |header, _| {
-            reach = header.to;
-            Ok(true)
-        });
+        let read = archive::read_from(
+            folder,
+            (generation, self.segment),
+            after,
+            identities,
+            &NoObserver,
+            |header, _| {
+                reach = header.to;
+                Ok(true)
+            },
+        );
         match read {
             Ok(_) => Ok((reach, None)),
             Err(damage @ BackupError::Damaged { .. }) => Ok((reach, Some(damage))),
@@ -140,8 +153,11 @@ impl Replica {
         let from = (self.lineage.generation, self.segment);
         archive::read_from(folder, from, (index, &chain), identities, &NoObserver, |header, entries| {
             let wanted = self.state.position().index + 1..=end;
-            let entries: Vec<_> =
-                entries.into_iter().map(|one| one.entry).filter(|entry| wanted.contains(&entry.index)).collect();
+            let entries: Vec<_> = entries
+                .into_iter()
+                .map(|one| one.entry)
+                .filter(|entry| wanted.contains(&entry.index))
+                .collect();
             restore::apply(&mut self.state, &entries)?;
             let position = self.state.position();
             if position.index == header.to && hex::encode(position.chain) != header.chain {
@@ -180,17 +196,21 @@ impl Replica {
     /// does not count as promoted, so it never tells anybody that it replaces the primary.
     pub fn become_node(&self, local: &Local, rehearsal: bool) -> Result<(), BackupError> {
         let (seat, decided) = (&local.record.seat, local.record.decided);
-        let Some((cut, generation)) = decided.filter(|(cut, _)| cut.index() == Some(self.position().index)) else {
+        let Some((cut, generation)) = decided.filter(|(cut, _)| cut.index() == Some(self.position().index))
+        else {
             return refuse(format!("{} does not hold the data of the promotion", local.path.display()));
         };
-        let members = seat.members.iter().filter(|(id, _)| matches!(cut, Cut::At(_)) || **id == seat.node);
+        let members =
+            seat.members.iter().filter(|(id, _)| !matches!(cut, Cut::Alone(_)) || **id == seat.node);
         let new = NewMember {
             cluster: seat.cluster,
             generation,
             from: (seat.of, self.lineage.generation),
             genesis: self.lineage.genesis,
             node_id: seat.node,
-            members: members.map(|(id, address)| Member { node_id: *id, peer_address: address.clone() }).collect(),
+            members: members
+                .map(|(id, address)| Member { node_id: *id, peer_address: address.clone() })
+                .collect(),
         };
         let identity = member::convert(&self.engine, self.position(), &new)?;
         if !rehearsal {
@@ -201,6 +221,7 @@ impl Replica {
 }
 
 fn diverged(index: u64) -> BackupError {
-    let detail = format!("its hash chain at entry {index} is not the archive's; it is replaced after the next backup");
+    let detail =
+        format!("its hash chain at entry {index} is not the archive's; it is replaced after the next backup");
     BackupError::damaged("the standby's database", detail)
 }

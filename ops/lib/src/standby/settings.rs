@@ -32,7 +32,9 @@ section! {
 
 fn validate(standby: &StandbySection) -> Result<(), InvalidSetting> {
     match standby.of {
-        Some(_) => members::parse(&standby.members).map(drop).map_err(|why| InvalidSetting::new("members", why)),
+        Some(_) => {
+            members::parse(&standby.members).map(drop).map_err(|why| InvalidSetting::new("members", why))
+        }
         None if standby.members.is_empty() && standby.identity.is_none() => Ok(()),
         None => Err(InvalidSetting::new("of", "required on a standby: the primary's cluster.id")),
     }

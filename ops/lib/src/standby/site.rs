@@ -84,6 +84,8 @@ pub struct Report {
     pub problem: Option<String>,
     /// Why the member cannot copy files. This does not prevent a promotion.
     pub files_problem: Option<String>,
+    /// A fault in the host's settings or certificates, which would show only after a promotion.
+    pub host_problem: Option<String>,
 }
 
 /// The beginning of a promotion. It closes the primary.
@@ -101,6 +103,8 @@ pub struct Fence {
 pub enum Cut {
     /// All members continue after this log index.
     At(u64),
+    /// Like `At`, and the primary had closed before: the standby has everything that it acknowledged.
+    Lossless(u64),
     /// One member has continued after this index by itself.
     Alone(u64),
     /// The standby was forgotten, and is never promoted.
@@ -110,7 +114,7 @@ pub enum Cut {
 impl Cut {
     pub fn index(self) -> Option<u64> {
         match self {
-            Self::At(index) | Self::Alone(index) => Some(index),
+            Self::At(index) | Self::Lossless(index) | Self::Alone(index) => Some(index),
             Self::Never => None,
         }
     }
@@ -153,9 +157,9 @@ impl Sites {
 
     /// Returns the ids of a standby's members, including those that have never reported.
     pub fn members_of(&self, standby: Uuid) -> BTreeSet<u64> {
-        self.reports_of(standby).max_by_key(|report| report.at_ms).map_or_else(BTreeSet::new, |newest| {
-            newest.members.keys().copied().collect()
-        })
+        self.reports_of(standby)
+            .max_by_key(|report| report.at_ms)
+            .map_or_else(BTreeSet::new, |newest| newest.members.keys().copied().collect())
     }
 
     /// Returns each member of the primary with its heartbeat. The node that has applied most knows the members best.
@@ -171,10 +175,14 @@ impl Sites {
         if primary.is_empty() {
             return Some("no node of the primary has noticed the standby".to_owned());
         }
-        primary.into_iter().find_map(|(id, beat)| match beat.filter(|beat| beat.standbys.contains(&standby)) {
-            None => Some(format!("node {id} of the primary has not noticed the standby")),
-            Some(beat) if beat.lease_ms == 0 => Some(format!("node {id} of the primary has no standby.lease")),
-            Some(_) => None,
+        primary.into_iter().find_map(|(id, beat)| {
+            match beat.filter(|beat| beat.standbys.contains(&standby)) {
+                None => Some(format!("node {id} of the primary has not noticed the standby")),
+                Some(beat) if beat.lease_ms == 0 => {
+                    Some(format!("node {id} of the primary has no standby.lease"))
+                }
+                Some(_) => None,
+            }
         })
     }
 }
@@ -225,7 +233,9 @@ impl Site {
         for name in names.iter().filter(|name| !name.starts_with('.')).take(FILES_MAX) {
             let Some((kind, rest)) = name.split_once('-') else { continue };
             match (kind, rest.split('_').next().and_then(|id| Uuid::try_parse(id).ok())) {
-                ("cut", Some(standby)) => sites.cuts.extend(self.load::<Cut>(name)?.map(|cut| (standby, cut))),
+                ("cut", Some(standby)) => {
+                    sites.cuts.extend(self.load::<Cut>(name)?.map(|cut| (standby, cut)))
+                }
                 ("loss", Some(standby)) => sites.loss_accepted.extend([standby]),
                 ("force", Some(standby)) => sites.forced.extend([standby]),
                 ("primary", _) => sites.heartbeats.extend(self.load::<Heartbeat>(name)?),

@@ -39,7 +39,9 @@ impl Fenced {
     pub fn reason(&self) -> String {
         let (standby, since) = (self.standby, format_time(self.at_ms));
         match self.cut {
-            Some(cut) => format!("this site is fenced: standby {standby} was promoted at {since} and continues after entry {cut}"),
+            Some(cut) => format!(
+                "this site is fenced: standby {standby} was promoted at {since} and continues after entry {cut}"
+            ),
             None => format!("this site is fenced: standby {standby} is being promoted since {since}"),
         }
     }
@@ -112,8 +114,9 @@ pub fn trouble(report: &Report, lag_max: Duration) -> Option<String> {
         (None, 0) => "it is reading a backup".to_owned(),
         (None, _) => format!("it is {} s behind", lag.as_secs()),
     });
-    let outdated = (report.level < FEATURE_LEVEL).then(|| "its program is older than the primary's".to_owned());
-    behind.or(outdated).or_else(|| report.files_problem.clone())
+    let outdated =
+        (report.level < FEATURE_LEVEL).then(|| "its program is older than the primary's".to_owned());
+    behind.or(outdated).or_else(|| report.files_problem.clone()).or_else(|| report.host_problem.clone())
 }
 
 impl Watch {
@@ -171,12 +174,16 @@ impl Watch {
         if let Some(fenced) = state.known.fences.values().max_by_key(|fenced| fenced.cut) {
             return Gate::Fenced(fenced.clone());
         }
-        let has_ended = |place: &String| state.read_at.get(place).is_none_or(|at| now.saturating_sub(*at) >= lease);
+        let has_ended =
+            |place: &String| state.read_at.get(place).is_none_or(|at| now.saturating_sub(*at) >= lease);
         match state.known.standbys.iter().find(|(_, (place, _))| !lease.is_zero() && has_ended(place)) {
             None => Gate::Open,
             Some((standby, (place, _))) => Gate::Unconfirmed(format!(
                 "standby {standby} may have been promoted, because this node cannot read {place}: {}",
-                state.errors.get(place).map_or("it has not responded, or is not in the settings", String::as_str)
+                state
+                    .errors
+                    .get(place)
+                    .map_or("it has not responded, or is not in the settings", String::as_str)
             )),
         }
     }
@@ -188,7 +195,8 @@ impl Watch {
         for (standby, (_, members)) in known.standbys.iter().filter(|_| known.fences.is_empty()) {
             for node in members {
                 let (report, changed) = heard.entry((*standby, *node)).or_insert((None, now));
-                let (name, silence) = (format!("member {node} of standby {standby}"), now.saturating_sub(*changed));
+                let (name, silence) =
+                    (format!("member {node} of standby {standby}"), now.saturating_sub(*changed));
                 if silence > lag_max {
                     health.silent.push(format!("{name} has not reported for {} s", silence.as_secs()));
                 } else if let Some(why) = report.as_ref().and_then(|report| trouble(report, lag_max)) {
@@ -212,10 +220,12 @@ impl State {
             standbys.insert(standby, (place.to_owned(), sites.members_of(standby)));
         }
         if let Some(fence) = sites.fence() {
-            let fenced = Fenced { number: fence.number, standby: fence.standby, at_ms: fence.at_ms, cut: sites.cut() };
+            let fenced =
+                Fenced { number: fence.number, standby: fence.standby, at_ms: fence.at_ms, cut: sites.cut() };
             fences.insert(place.to_owned(), fenced);
         }
-        self.heard.retain(|(standby, node), _| standbys.get(standby).is_some_and(|(_, ids)| ids.contains(node)));
+        self.heard
+            .retain(|(standby, node), _| standbys.get(standby).is_some_and(|(_, ids)| ids.contains(node)));
         for report in &sites.reports {
             let (last, changed) = self.heard.entry((report.standby, report.node)).or_insert((None, now));
             if last.as_ref() != Some(report) {

@@ -1,6 +1,8 @@
 //! Repeats the ledger's erasures after a restore or recovery, by ordinary commits, and purges this node's disk. The node
 //! serves no client and takes no backup until that is done, and with it the steps of [`after_restore`].
 //!
+//! A promoted standby repeats only the few erasures that its data lacks, and leaves the purge to its usual time.
+//!
 //! Each node works through its own list, so none depends on another's. Erasing an erased record changes nothing, so the
 //! work can also start over after a crash.
 
@@ -23,6 +25,7 @@ use okno_ops::backup::{
     ledger::{Erased, Ledger, Pending},
     target::{Place, Target},
 };
+use okno_ops::standby::local::Promoted;
 use okno_runtime::{CallResult, SystemResult, work::entity_ref};
 use okno_storage::{
     commit::{EntityKey, SystemOp},
@@ -43,6 +46,8 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 /// How long the purge waits for other entities to act on the erasures.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(60);
 const RETRY_AFTER: Duration = Duration::from_millis(500);
+/// The interval at which a promoted standby looks for new erasures of the old site.
+const OLD_SITE_INTERVAL: Duration = Duration::from_secs(10);
 /// The number of failed purges after which the node serves anyway. It then tries again every [`PURGE_RETRY_AFTER`].
 const PURGES_MAX: u32 = 2;
 const PURGE_RETRY_AFTER: Duration = Duration::from_secs(3_600);
@@ -127,6 +132,11 @@ impl Repeat {
         Self { backend, pending, sources, has_ledger, failed_purges: 0, withdrawn: false, asked: false, done }
     }
 
+    /// Spares the authorities repeated requests if the data lacks none of their answers, as after a switchover.
+    pub fn lossless(self, lossless: bool) -> Self {
+        Self { asked: lossless, ..self }
+    }
+
     /// Works until the erasures are repeated or the node stops.
     pub async fn run(mut self, alarms: Arc<Alarms>) {
         let (stop, state) =
@@ -192,7 +202,7 @@ impl Repeat {
         let withdrawals = blocking(move || pending.withdrawals()).await?.into_iter().map(Withdrawal::parse);
         let withdrawals = withdrawals.collect::<Result<Vec<_>, _>>()?;
         if !withdrawals.iter().all(|one| level::allows(self.backend.platform.level(), one.level())) {
-            self.ensure_level().await?;
+            self.eraser().ensure_level().await?;
         }
         after_restore::withdraw(&self.backend, withdrawals, self.pending.origin.index).await?;
         self.withdrawn = true;
@@ -222,6 +232,10 @@ impl Repeat {
         self.erase_all(true).await?;
         self.withdraw_again().await?;
         self.ask_again().await?;
+        if self.pending.is_warm() {
+            self.done.cancel();
+            return if self.asked { self.finish().await } else { Ok(()) };
+        }
         self.redact().await?;
         // A backup also holds the bytes of records that were erased before it, until the purge after it.
         if let Err(reason) = self.purge().await {
@@ -246,6 +260,10 @@ impl Repeat {
         self.backend.blocking_read(read).map_err(|failure| text(&failure))
     }
 
+    fn eraser(&self) -> Eraser<'_> {
+        Eraser { backend: &self.backend }
+    }
+
     fn has_erased(&self) -> Result<bool, String> {
         Ok(self.read(|| self.backend.query.snapshot()?.last_erasure())?.is_some())
     }
@@ -254,14 +272,53 @@ impl Repeat {
     async fn erase_all(&self, repeated: bool) -> Result<(), String> {
         let pending = self.pending.clone();
         for file in blocking(move || pending.files()).await? {
-            self.ensure_level().await?;
+            self.eraser().ensure_level().await?;
             let pending = self.pending.clone();
             let mut records = blocking(move || pending.records(&file)).await?;
             records.retain(|erased| (erased.ground == Ground::Restore.name()) == repeated);
-            let erasures = stream::iter(records).map(|erased| self.erase(erased));
-            erasures.buffer_unordered(CONCURRENT).try_collect::<()>().await?;
+            self.eraser().erase_each(records).await?;
         }
         Ok(())
+    }
+
+    /// Waits until the other entities have acted on the erasures, and redacts the journal.
+    async fn redact(&self) -> Result<(), String> {
+        if !self.has_erased()? {
+            return Ok(());
+        }
+        let began = Instant::now();
+        self.backend.platform.read_index(began + CALL_TIMEOUT).await.map_err(|error| error.to_string())?;
+        while began.elapsed() < SETTLE_TIMEOUT && self.read(|| self.backend.query.snapshot()?.is_erasing())? {
+            tokio::time::sleep(RETRY_AFTER / 10).await;
+        }
+        let last = self.read(|| self.backend.query.snapshot()?.last_erasure())?.unwrap_or_default();
+        loop {
+            let progress = self.read(|| self.backend.query.snapshot()?.redaction_progress())?;
+            let reached = progress.records >= last && progress.shared >= last;
+            if reached || !self.backend.redact_step(0).await.map_err(|failure| text(&failure))? {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn purge(&self) -> Result<(), String> {
+        if self.has_erased()? { self.backend.purge().await.map_err(|failure| text(&failure)) } else { Ok(()) }
+    }
+}
+
+/// Erases a ledger's records by ordinary commits.
+struct Eraser<'a> {
+    backend: &'a Arc<NodeBackend>,
+}
+
+impl Eraser<'_> {
+    fn read<T>(&self, read: impl FnOnce() -> Result<T, StorageError>) -> Result<T, String> {
+        self.backend.blocking_read(read).map_err(|failure| text(&failure))
+    }
+
+    async fn erase_each(&self, records: Vec<Erased>) -> Result<(), String> {
+        let erasures = stream::iter(records).map(|erased| self.erase(erased));
+        erasures.buffer_unordered(CONCURRENT).try_collect::<()>().await
     }
 
     async fn erase(&self, erased: Erased) -> Result<(), String> {
@@ -309,7 +366,7 @@ impl Repeat {
 
     /// Has the leader raise the feature level, if the backup is older than the level that erasure needs.
     async fn ensure_level(&self) -> Result<(), String> {
-        let (backend, needed) = (&self.backend, level::LIFE_CYCLE);
+        let (backend, needed) = (self.backend, level::LIFE_CYCLE);
         if level::allows(backend.platform.level(), needed) {
             return Ok(());
         }
@@ -325,28 +382,30 @@ impl Repeat {
             _ => Err(waiting),
         }
     }
+}
 
-    /// Waits until the other entities have acted on the erasures, and redacts the journal.
-    async fn redact(&self) -> Result<(), String> {
-        if !self.has_erased()? {
-            return Ok(());
-        }
-        let began = Instant::now();
-        self.backend.platform.read_index(began + CALL_TIMEOUT).await.map_err(|error| error.to_string())?;
-        while began.elapsed() < SETTLE_TIMEOUT && self.read(|| self.backend.query.snapshot()?.is_erasing())? {
-            tokio::time::sleep(RETRY_AFTER / 10).await;
-        }
-        let last = self.read(|| self.backend.query.snapshot()?.last_erasure())?.unwrap_or_default();
-        loop {
-            let progress = self.read(|| self.backend.query.snapshot()?.redaction_progress())?;
-            let reached = progress.records >= last && progress.shared >= last;
-            if reached || !self.backend.redact_step(0).await.map_err(|failure| text(&failure))? {
-                return Ok(());
+/// Repeats on a promoted standby the erasures that the old site records only later. It may have been cut off from the
+/// target, and it writes its ledger when it comes back.
+pub async fn follow_old_site(backend: Arc<NodeBackend>, place: Place, promoted: Promoted) {
+    let (eraser, genesis) = (Eraser { backend: &backend }, backend.cluster.origin().1);
+    let (old, mut after) = (promoted.seat.of, promoted.cut.index().unwrap_or(0));
+    loop {
+        let place = place.clone();
+        let next = async {
+            let records =
+                blocking(move || Ledger::on(&Target::open(place)?, &genesis).next_records(old, after))
+                    .await?;
+            let Some(through) = records.last().map(|last| last.index) else { return Ok(None) };
+            eraser.ensure_level().await?;
+            eraser.erase_each(records).await.map(|()| Some(through))
+        };
+        match next.await {
+            Ok(Some(through)) if through > after => after = through,
+            Ok(_) => tokio::time::sleep(OLD_SITE_INTERVAL).await,
+            Err(reason) => {
+                tracing::warn!(reason, "the old site's latest erasures are not repeated yet");
+                tokio::time::sleep(OLD_SITE_INTERVAL).await;
             }
         }
-    }
-
-    async fn purge(&self) -> Result<(), String> {
-        if self.has_erased()? { self.backend.purge().await.map_err(|failure| text(&failure)) } else { Ok(()) }
     }
 }
