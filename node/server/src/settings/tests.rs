@@ -156,6 +156,7 @@ fn flag_beats_environment_beats_file() {
             ("OKNO_NODE__ID", "2"),
             ("OKNO_NODE__WORKER_THREADS", "3"),
             ("OKNO_CONFIG", "x"),
+            ("OKNO_NODE", "3"),
             ("OKNO_BACKTRACE", "1"),
             ("PATH", "y"),
         ]

@@ -270,6 +270,8 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
             Ok(m) => {
                 let state = retention::state(&folder, &m, &stored, &damage);
                 let last = archive::last_segment(&folder, m.generation, last_from)?;
+                // A rehearsal measures the archive's lag against this time.
+                let read_ms = std::time::UNIX_EPOCH.elapsed().map_or(0, |since| since.as_millis() as u64);
                 last_from = last.as_ref().map_or(0, |name| name.from);
                 let archived = last.map_or(0, |name| name.to).max(m.index);
                 let files_to = follow::reached(&folder).max(m.index);
@@ -294,7 +296,7 @@ fn list_target(place: &TargetArgs, format: Format) -> Result<(), Failure> {
                 let complete = state == BackupState::Complete;
                 let details = json!({
                     "manifest": m, "complete": complete, "state": state.name(), "archived_to": archived, "files_to": files_to,
-                    "files_lacking": lacking,
+                    "files_lacking": lacking, "archive_read_ms": read_ms, "bytes": m.bytes(), "encrypted": m.encrypted(),
                 });
                 values.push(details);
             }
