@@ -358,8 +358,7 @@ impl Rehearsal {
 /// Returns the message of an error that `oknoctl` printed as JSON, or else the whole text.
 fn message(text: &str) -> String {
     let error: Value = serde_json::from_str(text).unwrap_or_default();
-    let message = error["message"].as_str().or(error["error"]["message"].as_str());
-    message.unwrap_or(text).to_owned()
+    error["error"]["message"].as_str().unwrap_or(text).to_owned()
 }
 
 /// Returns the period whose acknowledged records would be lost at `moment` if the archive ends at `archived_to`.

@@ -3,5 +3,6 @@
 mod check_files;
 mod dev;
 mod doctor;
+mod live;
 mod observability;
 mod traces;
