@@ -72,7 +72,7 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(1)/target cargo ins
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
 	setup-test check e2e test-extended check-bucket measure-bucket check-released real-services unused python fuzz browsers firefox
-.PHONY: portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
+.PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
 
 help: ## list the targets
 	@grep -E '^[a-z0-9 -]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | sort
@@ -197,7 +197,7 @@ measure-office: dist-measure ## measure an office on a slow or broken link: 15 m
 	$(DIST)/measure office
 
 # Clippy has its own target folder, so that it neither waits for a build nor makes one wait.
-lint: setup deny unused python browsers contracts links ## formatting, clippy, licences, unused dependencies, Python files, browser compatibility, wire contracts and links
+lint: setup deny unused python browsers contracts links packaging ## formatting, clippy, licences, unused dependencies, Python files, browser compatibility, wire contracts, links and packaging
 	cargo fmt --all --check
 	cargo clippy $(WORKSPACE) --target-dir $(CARGO_TARGET_DIR)/lint --all-targets -- -D warnings
 
@@ -252,6 +252,10 @@ links: ## find dead links and anchors in the manuals, in the checkout and as pac
 	python3 -B -m unittest discover -q -s scripts -p test_manuals.py
 	python3 scripts/manuals.py check
 
+packaging: setup ## test the packaging scripts and the description of the packages
+	@sh scripts/setup.sh python
+	python3 -B -m unittest discover -q -s scripts -p test_package.py
+
 # The tool is installed in a temporary folder and then renamed, so an interrupted installation never looks complete.
 $(BUF):
 	@sh scripts/setup.sh python
@@ -288,24 +292,26 @@ deb rpm: portable ## build the packages in one format, in <target>/debian or <ta
 
 check-packages: check-deb check-rpm check-systemd check-glibc check-image ## run all checks of the packages (as root; needs a Debian mirror)
 
-check-deb: deb ## install, upgrade and remove the .deb packages in clean Debian roots
-	@sh scripts/setup.sh extended
-	sh scripts/packages/check-deb.sh $(NODE_DEB)
+check-deb: deb ## install, upgrade and remove the .deb packages in clean roots of Debian 11 and 12; EARLIER=<a released .deb>
+	@sh scripts/setup.sh roots
+	SUITE=bullseye sh scripts/packages/check-deb.sh $(NODE_DEB)
+	sh scripts/packages/check-deb.sh $(NODE_DEB) $(EARLIER)
 	sh scripts/packages/check-office-deb.sh $(OFFICE_DEB)
 
 check-rpm: rpm ## install, upgrade and remove the .rpm packages in a clean root, and run the demo there
-	@sh scripts/setup.sh extended
+	@sh scripts/setup.sh roots
 	sh scripts/packages/check-rpm.sh $(call newest,rpm/okno-[0-9]*.rpm) $(call newest,rpm/okno-office-*.rpm)
 
 check-systemd: deb ## run the packaged units under systemd, with user namespaces disabled
-	@sh scripts/setup.sh extended
+	@sh scripts/setup.sh roots
 	sh scripts/packages/check-systemd.sh $(NODE_DEB) $(OFFICE_DEB)
 
 check-glibc: deb ## run the packaged programs and the demo on glibc 2.28
+	@sh scripts/setup.sh roots
 	sh scripts/packages/check-glibc.sh $(TOOLS)/portable $(NODE_DEB) $(OFFICE_DEB)
 
-check-image: deb ## run the steps of the Containerfile in a clean root, and check the result
-	@sh scripts/setup.sh extended
+check-image: deb ## build the container image, and run the demo in it
+	@sh scripts/setup.sh roots
 	sh scripts/packages/check-image.sh $(NODE_DEB)
 
 check-install: setup ## install the last commit with `cargo install --git`, and run the demo without the sources

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|extended]
+# Usage: setup.sh [run|test|python|node|firefox|drills|bench|packages|roots|extended]
 #
 # Installs the system packages of one group on Debian and Ubuntu (as root or through sudo). On other systems it lists
 # the missing packages. The default group, `run`, has what is needed to build Okno and run the demo.
@@ -137,8 +137,15 @@ for_packages() {
 
 for_extended() {
     have curl || missing="$missing curl"
-    have debootstrap || missing="$missing debootstrap"
     have zstd || missing="$missing zstd"
+}
+
+# The packages are checked in clean roots, under systemd and in a container image.
+for_roots() {
+    have debootstrap || missing="$missing debootstrap"
+    have systemd-nspawn || missing="$missing systemd-container"
+    have buildah || missing="$missing buildah"
+    have pgrep || missing="$missing procps"
 }
 
 "for_${1:-run}"

@@ -1,68 +1,26 @@
 #!/bin/sh
-# Installs the package in a clean Debian root, checks its files, upgrades it and removes it.
-# Usage: check-deb.sh FILE.deb [ROOT]. It needs root, debootstrap and a Debian mirror (MIRROR, by default the one that
-# this host's apt uses). ROOT is an existing Debian root, which is not deleted.
+# Installs the node's package in a clean Debian root, checks its files, upgrades it, runs the demo and removes it.
+# Usage: check-deb.sh FILE.deb [EARLIER.deb]. The package of an earlier release is installed first. See common.sh.
 set -eu
 deb="$1"
-. "$(dirname "$0")/clean-root.sh"
+. "$(dirname "$0")/common.sh"
+clean_root
 
 cp "$deb" "$root/tmp/okno.deb"
-inside dpkg -s libstdc++6 >/dev/null 2>&1 || inside apt-get install -y -qq --no-install-recommends libstdc++6 >/dev/null
-inside dpkg -s adduser >/dev/null 2>&1 || inside apt-get install -y -qq --no-install-recommends adduser >/dev/null
-set -- poppler-utils qpdf libvips-tools libtiff-tools netpbm fonts-dejavu-core
-inside dpkg -s "$@" >/dev/null 2>&1 || inside apt-get install -y -qq --no-install-recommends "$@" >/dev/null
-inside dpkg -i /tmp/okno.deb
-
-inside getent passwd okno | grep -q ':/var/lib/okno:' || fail "no service user"
-[ "$(inside stat -c '%a %U:%G' /var/lib/okno)" = "700 okno:okno" ] || fail "/var/lib/okno: wrong owner or mode"
-[ "$(inside stat -c '%a %U:%G' /etc/okno/okno.toml)" = "640 root:okno" ] || fail "okno.toml: wrong owner or mode"
-[ "$(inside stat -c '%a %U:%G' /etc/okno/tls)" = "750 root:okno" ] || fail "/etc/okno/tls: wrong owner or mode"
-[ "$(inside stat -c '%a %U:%G %s' /etc/okno/tls/files.key)" = "640 root:okno 64" ] || fail "files.key: wrong owner, mode or size"
-inside dpkg-query -W -f '${Conffiles}\n' okno | grep -q /etc/okno/okno.toml || fail "okno.toml is no conffile"
-for file in /usr/bin/okno /usr/bin/oknoctl /usr/share/man/man1/okno.1.gz /usr/share/man/man1/oknoctl.1.gz \
-    /usr/share/man/man1/okno-serve.1.gz /usr/share/bash-completion/completions/oknoctl \
-    /usr/share/zsh/vendor-completions/_okno /usr/share/fish/vendor_completions.d/okno.fish \
-    /lib/systemd/system/okno.service /lib/systemd/system/okno-poweroff.path /usr/lib/okno/okno-poweroff \
-    /usr/share/doc/okno/power.md /usr/share/doc/okno/operator/power.md /usr/share/doc/okno/clerk/README.md \
-    /usr/share/doc/okno/runbooks/on-battery.md /usr/share/doc/okno/prometheus/rules.yml \
-    /usr/share/doc/okno/grafana/overview.json /usr/share/doc/okno/grafana/channels.json \
-    /usr/bin/okno-notify /usr/share/man/man1/okno-notify.1.gz /usr/share/okno/notices/rules.toml \
-    /usr/share/okno/notices/mail-channel.toml /usr/share/okno/notices/sms.toml \
-    /usr/bin/okno-signer /lib/systemd/system/okno-signer.service /usr/share/doc/okno/examples/signer.toml /etc/okno-signer/lists \
-    /usr/bin/okno-smev /usr/share/man/man1/okno-smev.1.gz /usr/share/doc/okno/examples/smev.toml \
-    /usr/bin/okno-https /usr/share/man/man1/okno-https.1.gz /usr/share/doc/okno/channels.md /usr/share/doc/okno/queue.md; do
-    [ -e "$root$file" ] || fail "$file is missing"
-done
-[ -L "$root/etc/systemd/system/multi-user.target.wants/okno.service" ] || fail "the unit is not enabled"
-python3 "$(dirname "$0")/manuals.py" check "$root/usr/share/doc/okno" || fail "the manuals have dead links"
-# Every alert rule links to an existing page.
-sed -n 's/.*runbook_url: file:\/\///p' "$root/usr/share/doc/okno/prometheus/rules.yml" | sort -u |
-    while read -r page; do [ -e "$root$page" ] || fail "$page is missing"; done
-# The completion scripts are valid shell code.
-bash -n "$root/usr/share/bash-completion/completions/okno" "$root/usr/share/bash-completion/completions/oknoctl" ||
-    fail "the completion cannot be read by bash"
-# Every program reports the package's version, a commit and a feature level.
+if [ $# -gt 1 ]; then
+    cp "$2" "$root/tmp/earlier.deb"
+    apt_install /tmp/earlier.deb
+    echo '# edited before the upgrade' >>"$root/etc/okno/okno.toml"
+    cp "$root/etc/okno/okno.toml" "$root/etc/okno/tls/files.key" "$work"
+    apt_install --reinstall -o Dpkg::Options::=--force-confold /tmp/okno.deb
+    cmp "$work/okno.toml" "$root/etc/okno/okno.toml" || fail "the upgrade changed the settings"
+    cmp "$work/files.key" "$root/etc/okno/tls/files.key" || fail "the upgrade changed files.key"
+else
+    apt_install /tmp/okno.deb
+fi
 version=$(dpkg-deb --field "$deb" Version)
-for program in okno oknoctl okno-https okno-notify okno-phone okno-signer okno-smev okno-state; do
-    inside "$program" --version | grep -E "^$program ${version%-*} \(commit [0-9a-f]{7,}(-dirty)?, feature level [0-9]+\)$" ||
-        fail "$program --version does not give version ${version%-*}, commit and feature level"
-done
-zcat "$root/usr/share/man/man1/okno-https.1.gz" | grep -q '^\.TH okno-https 1' || fail "okno-https(1) is no manual page"
-# The connector's packaged example is valid, and fails only because its first certificate is missing.
-example=/usr/share/doc/okno/examples/egrn.toml
-if [ -e "$root$example.gz" ]; then zcat "$root$example.gz"; else cat "$root$example"; fi >"$root/tmp/egrn.toml" ||
-    fail "the example of a connector is missing"
-status=0
-inside okno-https --config /tmp/egrn.toml --check >"$root/tmp/egrn.log" 2>&1 || status=$?
-[ "$status" = 2 ] && grep -q '/tmp/tls/egrn-ca\.pem: No such file' "$root/tmp/egrn.log" || {
-    cat "$root/tmp/egrn.log" >&2
-    fail "okno-https --check of the example: status $status, and not for want of its certificates"
-}
-rm "$root/tmp/egrn.toml" "$root/tmp/egrn.log"
-inside okno check-config 2>&1 | grep -q 'cluster.name' || fail "check-config does not say what is missing"
-inside systemd-analyze verify --man=no /lib/systemd/system/okno.service /lib/systemd/system/okno-poweroff.service \
-    /lib/systemd/system/okno-poweroff.path /lib/systemd/system/okno-signer.service || fail "systemd-analyze verify"
-inside systemd-analyze security --offline=true /lib/systemd/system/okno.service | tail -n 1
+check_node /lib/systemd/system /usr/share/zsh/vendor-completions "${version%-*}"
+inside dpkg-query -W -f '${Conffiles}\n' okno | grep -q /etc/okno/okno.toml || fail "okno.toml is no conffile"
 
 # Edited settings survive a reinstallation, an upgrade with a different example, and a removal. The link that enables
 # the unit stays as the operator left it.
@@ -93,6 +51,9 @@ inside dpkg --remove okno && inside dpkg --force-confold -i /tmp/okno.deb
 [ ! -L "$root/etc/systemd/system/okno.service" ] || fail "removed and installed, the unit is masked"
 rm -rf "$newer" "$root/tmp/newer.deb"
 
+install_gost_engine
+run_demo
+
 # A node can be initialised, and its data survives removal of the package.
 inside install -d -m 0700 -o okno -g okno /var/lib/okno/node
 inside setpriv --reuid okno --regid okno --clear-groups okno init --dir /var/lib/okno/node \
@@ -103,8 +64,9 @@ grep -q '/var/lib/okno' "$root/tmp/purge.log" || fail "purge does not say that d
 [ -d "$root/etc/okno/tls" ] || fail "purge removed the folder of the keys"
 inside getent passwd okno >/dev/null || fail "purge removed the owner of the data"
 for file in okno oknoctl okno-https okno-notify; do [ ! -e "$root/usr/bin/$file" ] || fail "$file is still there"; done
+[ ! -e "$root/usr/lib/okno" ] || fail "purge left /usr/lib/okno"
 [ ! -e "$root/etc/okno/okno.toml" ] || fail "purge left the conffile"
 [ ! -L "$root/etc/systemd/system/multi-user.target.wants/okno.service" ] || fail "the unit is still enabled"
 [ ! -L "$root/etc/systemd/system/okno.service" ] || fail "the unit is still masked"
 rm -rf "$root/var/lib/okno/node" "$root/tmp/okno.deb"
-echo "check-deb: well"
+echo "check-deb: passed"
