@@ -373,6 +373,22 @@ async fn a_client_outlives_its_signer() {
     assert_eq!(trial.signer.sign_raw("system", TEXT).await.unwrap().len(), 64);
 }
 
+/// Astra Linux has its engine under another name, and loads it in the system's settings.
+#[test]
+fn an_engine_that_the_system_loads_is_used() {
+    let trial = Trial::new();
+    let said = Command::new("openssl").args(["version", "-e"]).output().unwrap().stdout;
+    let engines = String::from_utf8(said).unwrap().split('"').nth(1).unwrap().to_owned();
+    let settings = format!(
+        "openssl_conf = a\n[a]\nengines = b\n[b]\ngost = c\n[c]\ndynamic_path = {engines}/gost.so\ndefault_algorithms = ALL\n"
+    );
+    std::fs::write(trial.path("system.cnf"), settings).unwrap();
+    let mut signer = Command::new(PROGRAM);
+    signer.env("OPENSSL_ENGINES", trial.folder.path()).env("OPENSSL_CONF", trial.path("system.cnf"));
+    let (good, output) = trial.run(&mut signer, "--config signer.toml --check");
+    assert!(good, "{output}");
+}
+
 #[test]
 fn setup_errors_are_reported() {
     let trial = Trial::new();
