@@ -514,6 +514,11 @@ fn every_record_encoding_is_unchanged() {
                 crate::canary_samples::records().into_iter().for_each(|record| written.add(record));
                 crate::grant_samples::records().into_iter().for_each(|record| written.add(record));
             }
+            if level >= okno_domain::level::RECOVERY {
+                crate::async_reply_samples::restored_records()
+                    .into_iter()
+                    .for_each(|record| written.add(record));
+            }
             if level >= okno_domain::level::LIFE_CYCLE {
                 let (text, certificates) = ("{}\n".to_owned(), vec![vec![3, 4]]);
                 let note = CheckpointNote {

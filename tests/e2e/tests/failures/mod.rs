@@ -6,3 +6,4 @@ mod failover;
 mod panics;
 mod power;
 mod quarantine;
+mod recovery_kit;

@@ -3,10 +3,13 @@
 
 mod archives;
 mod buckets;
+mod dropped;
 mod files;
+mod increments;
 mod ledgers;
 mod restores;
 mod scrubs;
+mod software;
 
 use super::{
     BackupError, NoObserver, Observer,

@@ -22,6 +22,9 @@ fn the_next_backup_repairs_shared_data_for_all_backups() {
         fixture.node.grow(300);
         let first = fixture.take();
         flip(&object_of(&fixture, &first), 300);
+        // Writing the file has changed its time, whatever the resolution of the clock.
+        let later = std::time::SystemTime::now() + Duration::from_secs(1);
+        fs::File::open(object_of(&fixture, &first)).expect("there").set_modified(later).expect("set");
         assert!(fixture.verify(&first.id).is_err());
         fixture.node.grow(1);
         let second = fixture.take();
