@@ -329,7 +329,15 @@ fn command_lines(page: &str) -> BTreeSet<Vec<String>> {
 /// A Russian page may add commands, because it also covers pages that exist only in English.
 #[test]
 fn russian_operator_pages_have_every_command_of_the_english_ones() {
-    for name in ["install.md", "running.md", "operations.md", "certificates.md", "office.md"] {
+    for name in [
+        "install.md",
+        "running.md",
+        "operations.md",
+        "backups.md",
+        "restore.md",
+        "certificates.md",
+        "office.md",
+    ] {
         let english = command_lines(&read(&format!("docs/operator/{name}")));
         let russian = command_lines(&read(&format!("docs/operator/ru/{name}")));
         assert!(!english.is_empty(), "{name} shows no commands");
