@@ -132,13 +132,10 @@ pub fn restore(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, Bac
     run(plan, observer, false, None)
 }
 
-/// Like [`restore`], but writes nothing to the target. It claims no generation, so the nodes must never do real work. It
-/// takes no lock, so it delays no backup, and it fails if its backup is pruned meanwhile.
-pub fn rehearse(plan: &Plan<'_>, observer: &dyn Observer) -> Result<Restored, BackupError> {
-    run(plan, observer, true, None)
-}
-
-/// Restores or rehearses. `review` is called if the target holds entries after the restored one.
+/// Restores, and calls `review` if the target holds entries after the restored one.
+///
+/// A `rehearsal` writes nothing to the target. It claims no generation, so the nodes must never do real work. It takes no
+/// lock, so it delays no backup, and it fails if its backup is pruned meanwhile.
 pub fn run(
     plan: &Plan<'_>,
     observer: &dyn Observer,
