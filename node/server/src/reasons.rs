@@ -315,7 +315,7 @@ mod tests {
     /// Collects the string literals that look like reason codes from the source files that create failures.
     fn codes_in_sources() -> BTreeSet<String> {
         let node = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        let mut files = vec![node.join("infra/src/identity.rs")];
+        let mut files = vec![node.join("../libs/pki/src/identity.rs")];
         let mut folders =
             ["api/src", "server/src/features", "server/src/tasks"].map(|folder| node.join(folder)).to_vec();
         while let Some(folder) = folders.pop() {

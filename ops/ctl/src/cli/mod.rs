@@ -64,6 +64,7 @@ mod confirm;
 mod connection;
 mod connector;
 mod correspondence;
+mod deploy;
 mod desk;
 mod directory;
 mod doctor;
@@ -131,6 +132,8 @@ pub struct Cli {
 pub enum Command {
     /// Show each node's status and its view of the cluster
     Status,
+    /// Check a topology file, and make the certificates, settings and Ansible inventory from it; works offline
+    Deploy(deploy::DeployArgs),
     /// Manage the members of the cluster
     #[command(subcommand)]
     Member(members::MemberCommand),
@@ -321,6 +324,7 @@ impl Command {
             | Self::Entity(_)
             | Self::Level(_)
             | Self::Proof(_)
+            | Self::Deploy(_)
             | Self::Recover(_)
             | Self::Backup(_)
             | Self::Restore(_)
@@ -510,6 +514,7 @@ async fn run(cli: Cli) -> Result<(), Failure> {
     }
     let command = match cli.command {
         // These commands contact no node, since none may be left.
+        Command::Deploy(args) => return deploy::run(&args, cli.output),
         Command::Restore(args) => return restore::run(args, cli.output),
         Command::Standby(command) => return standby::run(command, cli.output, cli.yes),
         Command::Proof(proof::ProofCommand::Verify(args)) => {
@@ -578,6 +583,7 @@ async fn dispatch(session: &Session, command: Command) -> Result<(), Failure> {
         }
         Command::Bench(_)
         | Command::Proof(proof::ProofCommand::Verify(_))
+        | Command::Deploy(_)
         | Command::Recover(_)
         | Command::Restore(_)
         | Command::Standby(_)

@@ -230,6 +230,15 @@ impl Caller {
 mod tests {
     use super::*;
 
+    /// Returns a DER certificate with `uris` as its subject alternative names.
+    fn leaf_with_uris(uris: &[&str]) -> Vec<u8> {
+        let mut parameters = rcgen::CertificateParams::default();
+        let name = |uri: &&str| rcgen::SanType::URI((*uri).try_into().expect("ASCII"));
+        parameters.subject_alt_names = uris.iter().map(name).collect();
+        let key = rcgen::KeyPair::generate().expect("a key");
+        parameters.self_signed(&key).expect("signed").der().to_vec()
+    }
+
     #[test]
     fn identities_are_read() {
         let caller = Caller::parse("okno://kuzbass/operator/ivanova.m").expect("good");
@@ -240,7 +249,6 @@ mod tests {
 
     #[test]
     fn a_node_presents_its_own_certificate_and_no_other() {
-        use crate::tls::testing::leaf_with_uris;
         let check = |uri: &str| Caller::check_own(&leaf_with_uris(&[uri]), "kuzbass", 3);
         assert_eq!(check("okno://kuzbass/peer/3"), Ok(()));
         for (uri, found) in [
@@ -282,7 +290,7 @@ mod tests {
     #[test]
     fn a_certificate_must_name_exactly_one_identity_of_this_cluster() {
         let check = |uris: &[&str], expected: Result<&str, &str>| {
-            let der = crate::tls::testing::leaf_with_uris(uris);
+            let der = leaf_with_uris(uris);
             let found = Caller::from_certificate(&der, "kuzbass");
             match (found, expected) {
                 (Ok(caller), Ok(principal)) => assert_eq!(caller.principal.as_ref(), principal),

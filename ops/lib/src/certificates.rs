@@ -5,7 +5,7 @@
 //! authorities/          keys and certificates of both authorities; never distributed
 //! issued.json           every issued certificate, so that it can be revoked
 //! lists/                the revocation lists
-//! nodes/<id>/           the files to install in /etc/okno/tls on that node
+//! nodes/<id>/           the files to install in /etc/okno/tls on that node, and a folder for each of its connectors
 //! callers/<kind>-<id>/  the files to give to that caller
 //! ```
 //!
@@ -13,9 +13,11 @@
 //! overwrites a certificate, and only one process uses the directory at a time.
 
 use anyhow::{Context, Result, anyhow, bail};
-use okno_infra::identity::{Caller, Kind, check_cluster_name};
-use okno_pki::{Authority, CertificateSpec, Revoked, Usage, files};
-use rustls::pki_types::ServerName;
+use okno_pki::{
+    Authority, CertificateSpec, Revoked, Usage, files,
+    identity::{Caller, Kind, check_cluster_name},
+};
+use rustls_pki_types::ServerName;
 use serde::{Deserialize, Serialize};
 use std::{
     fs::{self, DirBuilder, File},
@@ -40,7 +42,7 @@ pub enum Side {
 }
 
 impl Side {
-    const BOTH: [Self; 2] = [Self::Clients, Self::Peers];
+    pub const BOTH: [Self; 2] = [Self::Clients, Self::Peers];
 
     pub fn name(self) -> &'static str {
         match self {
@@ -70,6 +72,31 @@ pub struct Entry {
     pub hosts: Vec<String>,
     pub ends: i64,
     pub revoked: Option<i64>,
+    /// The node that holds this certificate of a connector. The connectors of all nodes share one identity, but
+    /// each has its own key, which is revoked with its node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub node: Option<u64>,
+}
+
+/// The certificates that [`Folder::provide`] must have for a holder.
+pub struct Wanted<'a> {
+    /// The holder's identity, as `<kind>/<id>`.
+    pub holder: &'a str,
+    /// See [`Entry::hosts`].
+    pub hosts: &'a [String],
+    /// See [`Entry::node`].
+    pub node: Option<u64>,
+    /// The validity period of new certificates.
+    pub valid: Duration,
+    /// Certificates that expire before this time, in Unix seconds, are renewed.
+    pub until: i64,
+}
+
+pub struct Provided {
+    /// True if the certificates were issued just now.
+    pub issued: bool,
+    /// Each certificate with its key, in PEM. A node has two: first for its clients, then for its peers.
+    pub pairs: Vec<String>,
 }
 
 pub struct Folder {
@@ -116,6 +143,70 @@ impl Folder {
         Ok(Self { root: root.to_owned(), index, _lock: lock })
     }
 
+    /// Returns the name of the cluster that the authorities serve.
+    pub fn cluster(&self) -> &str {
+        &self.index.cluster
+    }
+
+    /// Returns an authority's certificate in PEM.
+    pub fn certificate(&self, side: Side) -> Result<String> {
+        read(&self.authority_files(side)[0])
+    }
+
+    /// Returns an authority's current revocation list in PEM.
+    pub fn list(&self, side: Side) -> Result<String> {
+        read(&self.root.join("lists").join(format!("{}.crl", side.name())))
+    }
+
+    /// Returns a holder's certificates. It issues them first if they are missing, damaged, expiring or for other
+    /// hosts. A revoked holder is refused, so that it does not regain access unnoticed; only a node's connector gets
+    /// a new key.
+    pub fn provide(&mut self, wanted: &Wanted<'_>) -> Result<Provided> {
+        let holder = self.holder(wanted.holder)?;
+        let last = self.last_on(wanted.node, &holder.principal);
+        if wanted.node.is_none() && last.is_some_and(|last| last.revoked.is_some()) {
+            bail!(
+                "{0} is revoked: remove it from the topology, or let it in again with `okno certificates --dir {1} \
+                 renew {0}`",
+                holder.principal,
+                self.root.display()
+            );
+        }
+        let is_current = |entry: &Entry| {
+            entry.revoked.is_none() && entry.hosts == wanted.hosts && entry.ends >= wanted.until
+        };
+        if let Some(pairs) = self.pairs(&holder, wanted.node, is_current) {
+            return Ok(Provided { issued: false, pairs });
+        }
+        let folder = self.issue(&holder, wanted.hosts, wanted.node, wanted.valid)?;
+        let pairs = self.pairs(&holder, wanted.node, |_| true);
+        let pairs = pairs.with_context(|| format!("{}: the new files cannot be read", folder.display()))?;
+        Ok(Provided { issued: true, pairs })
+    }
+
+    /// Reads a holder's certificates with their keys. Returns `None` unless all are whole, the latest issued, and
+    /// good.
+    fn pairs(
+        &self,
+        holder: &Caller,
+        node: Option<u64>,
+        is_good: impl Fn(&Entry) -> bool,
+    ) -> Option<Vec<String>> {
+        let folder = self.holder_dir(holder, node);
+        let pair = |(side, _, certificate, key): &Part| {
+            let text = read(&folder.join(certificate)).ok()? + &read(&folder.join(key)).ok()?;
+            let chain = files::certificates(text.as_bytes()).ok()?;
+            let is_own = |entry: &&Entry| {
+                entry.authority == *side && entry.node == node && *entry.holder == *holder.principal
+            };
+            let last = self.issued().iter().rfind(is_own)?;
+            let is_latest = okno_pki::serial_of(chain.first()?) == hex::encode_upper(&last.serial);
+            let fits = okno_pki::pair(chain, &files::key(text.as_bytes()).ok()?).is_ok();
+            (is_latest && fits && is_good(last)).then_some(text)
+        };
+        parts(holder).iter().map(pair).collect()
+    }
+
     /// Returns all issued certificates, oldest first.
     pub fn issued(&self) -> &[Entry] {
         &self.index.certificates
@@ -131,7 +222,7 @@ impl Folder {
         }
         let holder = self.holder(&format!("peer/{id}"))?;
         self.check_new_holder(&holder)?;
-        self.issue(&holder, hosts, valid)
+        self.issue(&holder, hosts, None, valid)
     }
 
     /// Issues the certificate of a new caller, and returns the directory with its files.
@@ -141,7 +232,7 @@ impl Folder {
             bail!("{caller}: `okno certificates node` issues those of nodes");
         }
         self.check_new_holder(&holder)?;
-        self.issue(&holder, &[], valid)
+        self.issue(&holder, &[], None, valid)
     }
 
     /// Replaces a holder's certificates with new ones for the same hosts, and returns the directory with its
@@ -152,7 +243,7 @@ impl Folder {
             Some(last) => last.hosts.clone(),
             None => bail!("{} has no certificate to renew", holder.principal),
         };
-        self.issue(&holder, &hosts, valid)
+        self.issue(&holder, &hosts, None, valid)
     }
 
     /// Returns the holders whose latest certificate expires `within` this time. Those whose latest
@@ -168,13 +259,16 @@ impl Folder {
     }
 
     /// Marks all of a holder's certificates as revoked, or only the one with `serial`, and returns their
-    /// number. Call [`Self::write_lists`] afterwards.
+    /// number. A node's certificates include those of its connectors. Call [`Self::write_lists`] afterwards.
     pub fn revoke(&mut self, holder: &str, serial: Option<&str>) -> Result<usize> {
         let holder = self.holder(holder)?;
         let now = okno_pki::now();
         let wanted = serial.map(|serial| serial.replace(':', "").to_lowercase());
         let mut count = 0;
-        for entry in self.index.certificates.iter_mut().filter(|entry| *entry.holder == *holder.principal) {
+        let node = holder.node_id();
+        let is_held =
+            |entry: &Entry| *entry.holder == *holder.principal || (node.is_some() && entry.node == node);
+        for entry in self.index.certificates.iter_mut().filter(|entry| is_held(entry)) {
             let selected = wanted.as_ref().is_none_or(|wanted| *wanted == hex::encode(&entry.serial));
             if selected && entry.revoked.is_none() {
                 entry.revoked = Some(now);
@@ -222,19 +316,25 @@ impl Folder {
     }
 
     fn last(&self, holder: &str) -> Option<&Entry> {
-        self.issued().iter().rev().find(|entry| entry.holder == holder)
+        self.last_on(None, holder)
+    }
+
+    fn last_on(&self, node: Option<u64>, holder: &str) -> Option<&Entry> {
+        self.issued().iter().rfind(|entry| entry.holder == holder && entry.node == node)
     }
 
     /// Returns the directory for a holder's files.
-    fn holder_dir(&self, holder: &Caller) -> PathBuf {
-        match holder.node_id() {
-            Some(id) => self.root.join("nodes").join(id.to_string()),
-            None => self.root.join("callers").join(format!("{}-{}", holder.kind.name(), holder.id)),
+    fn holder_dir(&self, holder: &Caller, node: Option<u64>) -> PathBuf {
+        let name = format!("{}-{}", holder.kind.name(), holder.id);
+        match (holder.node_id(), node) {
+            (Some(id), _) => self.root.join("nodes").join(id.to_string()),
+            (None, Some(id)) => self.root.join("nodes").join(id.to_string()).join(name),
+            (None, None) => self.root.join("callers").join(name),
         }
     }
 
     fn check_new_holder(&self, holder: &Caller) -> Result<()> {
-        let holder_dir = self.holder_dir(holder);
+        let holder_dir = self.holder_dir(holder, None);
         if holder_dir.exists() || self.last(&holder.principal).is_some() {
             let name = &holder.principal;
             bail!(
@@ -245,17 +345,16 @@ impl Folder {
         Ok(())
     }
 
-    fn issue(&mut self, holder: &Caller, hosts: &[String], valid: Duration) -> Result<PathBuf> {
-        let holder_dir = self.holder_dir(holder);
+    fn issue(
+        &mut self,
+        holder: &Caller,
+        hosts: &[String],
+        node: Option<u64>,
+        valid: Duration,
+    ) -> Result<PathBuf> {
+        let holder_dir = self.holder_dir(holder, node);
         make_folder(&holder_dir)?;
-        let parts: &[(Side, Usage, &str, &str)] = match holder.kind {
-            Kind::Peer => &[
-                (Side::Clients, Usage::Server, "server.pem", "server.key"),
-                (Side::Peers, Usage::Peer, "peer.pem", "peer.key"),
-            ],
-            _ => &[(Side::Clients, Usage::Client, "cert.pem", "key.pem")],
-        };
-        for (side, usage, certificate, key) in parts {
+        for (side, usage, certificate, key) in parts(holder) {
             let wanted = CertificateSpec {
                 organisation: &organisation(&self.index.cluster),
                 name: &holder.principal,
@@ -273,23 +372,19 @@ impl Folder {
                 hosts: hosts.to_vec(),
                 ends: i64::try_from(ends.as_secs()).unwrap_or(i64::MAX),
                 revoked: None,
+                node,
             });
             self.save()?;
             write(&holder_dir.join(key), &issued.key, true)?;
             write(&holder_dir.join(certificate), &issued.certificate, false)?;
         }
-        let copy = |from: PathBuf, to: &str| -> Result<()> {
-            let text = fs::read_to_string(&from).with_context(|| from.display().to_string())?;
-            write(&holder_dir.join(to), &text, false)
-        };
         if holder.kind == Kind::Peer {
             for side in Side::BOTH {
-                copy(self.authority_files(side)[0].clone(), &format!("{}-ca.pem", side.name()))?;
-                let list = format!("{}.crl", side.name());
-                copy(self.root.join("lists").join(&list), &list)?;
+                write(&holder_dir.join(format!("{}-ca.pem", side.name())), &self.certificate(side)?, false)?;
+                write(&holder_dir.join(format!("{}.crl", side.name())), &self.list(side)?, false)?;
             }
         } else {
-            copy(self.authority_files(Side::Clients)[0].clone(), "ca.pem")?;
+            write(&holder_dir.join("ca.pem"), &self.certificate(Side::Clients)?, false)?;
         }
         Ok(holder_dir)
     }
@@ -300,7 +395,6 @@ impl Folder {
 
     fn authority(&self, side: Side) -> Result<Authority> {
         let [certificate, key] = self.authority_files(side);
-        let read = |path: &Path| fs::read_to_string(path).with_context(|| path.display().to_string());
         Authority::open(&read(&certificate)?, &read(&key)?).with_context(|| key.display().to_string())
     }
 
@@ -308,6 +402,23 @@ impl Folder {
         let text = serde_json::to_string_pretty(&self.index).context("encoding what was issued")?;
         write(&self.root.join(INDEX), &text, true)
     }
+}
+
+/// One certificate of a holder: its authority, its use, and the names of its file and its key's file.
+type Part = (Side, Usage, &'static str, &'static str);
+
+fn parts(holder: &Caller) -> &'static [Part] {
+    match holder.kind {
+        Kind::Peer => &[
+            (Side::Clients, Usage::Server, "server.pem", "server.key"),
+            (Side::Peers, Usage::Peer, "peer.pem", "peer.key"),
+        ],
+        _ => &[(Side::Clients, Usage::Client, "cert.pem", "key.pem")],
+    }
+}
+
+fn read(path: &Path) -> Result<String> {
+    fs::read_to_string(path).with_context(|| path.display().to_string())
 }
 
 fn organisation(cluster: &str) -> String {
