@@ -18,7 +18,7 @@ use sha2::{Digest as _, Sha256};
 use std::{fs, os::unix::fs::MetadataExt as _};
 use toml::Table;
 
-/// The version of the inventory's variables. `ops/ansible/plays/preflight.yml` refuses another one.
+/// The version of the inventory's variables. `ops/ansible/plays/rendered.yml` refuses another one.
 const FORMAT: u32 = 1;
 
 /// How a service takes a changed file.

@@ -57,15 +57,13 @@ ExecStart={deploy} check
     )
 }
 
-/// Returns the targets in Prometheus's format for file-based discovery. The alert rules count the targets of a job
-/// whose name begins with `okno` as members, so the other jobs have other names.
+/// Returns the targets in Prometheus's format for file-based discovery. Both sites share a job, so a promotion changes
+/// nothing here. The alert rules take every target of a job whose name begins with `okno` for a node.
 pub fn targets(topology: &Topology) -> String {
-    let nodes = |is_standby: bool| -> Vec<String> {
-        let site = topology.all_nodes().filter(|placed| placed.is_standby == is_standby);
-        site.map(|placed| address(&placed.node.host, METRICS_PORT)).collect()
-    };
+    let nodes: Vec<String> =
+        topology.all_nodes().map(|placed| address(&placed.node.host, METRICS_PORT)).collect();
     let offices = topology.offices.iter().map(|office| address(&office.host, OFFICE_METRICS_PORT)).collect();
-    let groups: Vec<_> = [("okno", nodes(false)), ("standby", nodes(true)), ("offices", offices)]
+    let groups: Vec<_> = [("okno", nodes), ("offices", offices)]
         .into_iter()
         .filter(|(_, targets)| !targets.is_empty())
         .map(|(job, targets)| json!({"targets": targets, "labels": {"job": format!("{job}-{}", topology.name)}}))
