@@ -71,7 +71,7 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(1)/target cargo ins
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
-	setup-test check e2e test-extended check-bucket measure-bucket check-released real-services unused python fuzz browsers firefox
+	setup-test check e2e test-extended check-bucket measure-bucket measure-standby check-released real-services unused python fuzz browsers firefox
 .PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
 
 help: ## list the targets
@@ -185,6 +185,9 @@ dist-measure: setup-test ## build the shipped programs and the measurement tools
 
 measure-operations: dist-measure ## measure maintenance, backups and restores: 30 minutes on an idle host
 	sh scripts/measure-operations.sh $(DIST)
+
+measure-standby: dist-measure ## measure the loss of a site with 1,000,000 cases
+	$(DIST)/measure-standby
 
 measure-bucket: dist-measure ## measure opening scans and replacing a member with 2 GB in SeaweedFS
 	@sh scripts/setup.sh extended

@@ -26,6 +26,7 @@ pub mod power;
 pub mod power_supply;
 pub mod process;
 pub mod resources;
+pub mod site;
 pub mod snapshots;
 pub mod state;
 pub mod upgrade;
@@ -81,6 +82,7 @@ pub const ALL: &[Drill] = &[
     backups::BACKUP_DAMAGED,
     backups::RESTORED_MEETS_OLD,
     erasure::ERASE_AND_RESTORE,
+    site::SITE_LOST,
     power_supply::UPS_ON_BATTERY,
     power_supply::UPS_FLAPPING,
     power_supply::UPS_LOW,
@@ -151,7 +153,7 @@ mod tests {
     use std::collections::{BTreeMap, BTreeSet};
 
     /// The number of faults listed in `docs/operator/drills.md`.
-    const FAULTS: u32 = 56;
+    const FAULTS: u32 = 57;
 
     #[test]
     fn names_are_unique_and_plain() {

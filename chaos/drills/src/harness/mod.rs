@@ -24,6 +24,7 @@ pub mod plan;
 pub mod process;
 pub mod queue;
 pub mod rig;
+pub mod sites;
 pub mod slots;
 pub mod smev;
 pub mod station;

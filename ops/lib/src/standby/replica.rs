@@ -49,7 +49,8 @@ pub(super) fn seed(
 ) -> Result<(), BackupError> {
     let work = local.path.join(SEEDING);
     remove(&work)?;
-    assemble(folder, manifest, identities, &work, observer)?;
+    // The host has its own programs.
+    assemble(folder, &Manifest { software: Vec::new(), ..manifest.clone() }, identities, &work, observer)?;
     check_against_manifest(&work, manifest, observer)?;
     let mut genesis = [0; 32];
     hex::decode_to_slice(&manifest.genesis, &mut genesis)

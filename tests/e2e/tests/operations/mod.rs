@@ -5,4 +5,5 @@ mod dev;
 mod doctor;
 mod live;
 mod observability;
+mod standby;
 mod traces;

@@ -10,6 +10,7 @@ mod ledgers;
 mod restores;
 mod scrubs;
 mod software;
+mod standbys;
 
 use super::{
     BackupError, NoObserver, Observer,
