@@ -172,7 +172,7 @@ pub struct LiveArgs {
     #[arg(long, value_name = "TIME", value_parser = duration, help_heading = REHEARSALS)]
     pub max_rto: Option<Duration>,
     /// The nodes' setting standby.lease, which is added to the RTO of a promotion
-    #[arg(long, value_name = "TIME", default_value = "30s", value_parser = minutes, help_heading = REHEARSALS)]
+    #[arg(long, value_name = "TIME", default_value = "45s", value_parser = minutes, help_heading = REHEARSALS)]
     pub standby_lease: Duration,
     /// Directory of `okno` and `oknoctl` (default: next to this program)
     #[arg(long, value_name = "DIR", env = "OKNO_BIN_DIR", help_heading = REHEARSALS)]

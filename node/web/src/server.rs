@@ -150,13 +150,12 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
         .max_age(Duration::from_secs(3_600));
     let (pages, live_routes) = match app.settings.public {
         true => (screens::public_routes(), Router::new()),
-        false => {
-            (screens::routes(), Router::new().route("/live", get(live::serve)).route("/alive", get(alive)))
-        }
+        false => (screens::routes(), Router::new().route("/live", get(live::serve))),
     };
     Router::new()
         .merge(pages.layer(middleware::from_fn_with_state(app.clone(), screens::office::offline_fallback)))
         .merge(live_routes)
+        .route("/alive", get(alive))
         .route("/assets/{name}", get(assets::serve))
         .route("/worker.js", get(assets::worker))
         .route(
@@ -178,7 +177,7 @@ fn router(app: Arc<App>, live: live::Stop) -> Router {
 }
 
 /// Responds with 204 if this server can serve requests, which for a node includes reaching a quorum. The
-/// service worker uses it to tell a slow request from a lost node.
+/// service worker uses it to tell a slow request from a lost node, and a load balancer to pass by a fenced site.
 async fn alive(visit: Visit) -> StatusCode {
     // This is the cheapest linearizable read that needs no session.
     let read = tokio::time::timeout(ALIVE_TIMEOUT, visit.call(v1::ListRegistersRequest::default()));

@@ -73,12 +73,12 @@ pub fn targets(topology: &Topology) -> String {
 
 /// Returns a complete `haproxy.cfg`. A standby listens only once it is promoted, and then takes over by itself.
 pub fn haproxy(topology: &Topology) -> String {
-    let listener = |name: &str, bind: u16, check: &str, port: u16| {
+    let listener = |name: &str, bind: u16, port: u16| {
         let mut text = format!(
             "
 listen {name}
     bind :{bind} ssl crt {BALANCER_PAIR} ssl-min-ver TLSv1.2
-    option httpchk GET {check}
+    option httpchk GET /alive
 "
         );
         for placed in topology.all_nodes() {
@@ -88,9 +88,9 @@ listen {name}
         }
         text
     };
-    let staff = listener("okno_staff", 443, "/alive", PAGES_PORT);
+    let staff = listener("okno_staff", 443, PAGES_PORT);
     let public = topology.pages.public.as_ref();
-    let public = public.map(|_| listener("okno_public", BALANCER_PUBLIC_PORT, "/status", PUBLIC_PORT));
+    let public = public.map(|_| listener("okno_public", BALANCER_PUBLIC_PORT, PUBLIC_PORT));
     format!(
         "# `oknoctl deploy render` made this file. Change the topology, because the playbooks overwrite it.
 global

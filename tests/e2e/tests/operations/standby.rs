@@ -3,12 +3,12 @@
 use okno_client::v1 as proto;
 use okno_e2e::{
     cluster::Cluster,
-    erased, eventually,
+    erased, eventually, http,
     office::{OfficeServer, Setup},
     people, queue,
     sites::{Site, WITHIN},
 };
-use std::{fs, os::unix::fs::symlink, path::Path};
+use std::{fs, net::SocketAddr, os::unix::fs::symlink, path::Path};
 
 /// Points the primary's way to the target at a directory, in one step.
 fn mount(way: &Path, directory: &Path) {
@@ -52,12 +52,15 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
     cluster.set("backup", "target", way.to_str().unwrap());
     cluster.set("standby", "lease", "10s");
     cluster.set("standby", "lag_max", "5s");
+    let public = SocketAddr::from(([127, 0, 0, 2], cluster.entry(1).health.port()));
+    cluster.set("web", "public_listen", public.to_string());
     cluster.add_connector(1, "idle", vec!["/bin/sleep".into(), "3600".into()]);
     cluster.start_all();
     cluster.wait_ready().await;
     queue::wait_level(&cluster).await;
     cluster.fill().await;
     let second = cluster.prepare_standby(&[11, 12, 13], &first);
+    second.nodes.iter().for_each(|node| cluster.set_of(*node, "web", "public_listen", "127.0.0.2:0"));
     cluster.start_site(&second);
 
     // This client and the office server list both sites, and are never told which one works.
@@ -67,6 +70,11 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
     cluster.wait_standby().await;
     eventually("the scan", WITHIN, async || cluster.has_replica(11, &scan).then_some(()).ok_or(())).await;
     wait_readiness(&cluster, 11, false, "standby, following").await;
+    eventually("the public pages", WITHIN, async || match http::get_response(public, "/alive").await {
+        Ok(response) if response.status() == 204 => Ok(()),
+        other => Err(other),
+    })
+    .await;
     wait_connector(&cluster, 1, 1.0).await;
 
     let spare = cluster.scratch().join("spare");
@@ -98,6 +106,7 @@ async fn a_standby_takes_over_from_a_site_that_is_cut_off_and_hands_the_work_bac
         assert!(alarms.iter().any(|alarm| alarm.kind == kind), "{kind}: {alarms:?}");
     }
     wait_readiness(&cluster, 1, false, "may have been promoted").await;
+    assert_eq!(http::get_response(public, "/alive").await.unwrap().status(), 503);
     wait_connector(&cluster, 1, 0.0).await;
 
     cluster.start_node(13);
