@@ -39,7 +39,7 @@ eventually oknoctl catalogue load
 oknoctl directory office put tikhaya --name "МФЦ «Тихая»" --address "Вымышленск" --region 42 --time-zone Europe/Moscow >/dev/null
 oknoctl directory person put lipova --name "Липова Вера Примеровна" --offices tikhaya >/dev/null
 case=$(oknoctl case open --office tikhaya --service mvd.no-criminal-record --person "Иванов Иван Примерович" \
-    --snils "112-233-445 95" | field caseId)
+    --snils "112-233-445 95" | field case_id)
 for kind in application passport; do oknoctl case add-document "$case" --kind $kind >/dev/null; done
 # The decoders must work within the unit's sandbox.
 file=$(oknoctl file put --office tikhaya /usr/share/doc/okno/pictures/alone.png | field id)
