@@ -68,7 +68,6 @@ fn run(arguments: Arguments) -> Result<ExitCode> {
     match arguments.command {
         Some(Command::Engine) => {
             println!("{} with the GOST engine", openssl::version::version());
-            Ok(ExitCode::SUCCESS)
         }
         Some(Command::Trial { dir, revoke, list_days }) => {
             let made = trial::make(&dir)?;
