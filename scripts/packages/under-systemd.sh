@@ -12,7 +12,7 @@ eventually() {
     done
 }
 # Prints the first text field of this name in oknoctl's JSON.
-field() { sed -n "s/^ *\"$1\": \"\([^\"]*\)\".*/\1/p" | head -n 1 | grep .; }
+field() { sed -n "s/.*\"$1\": *\"\([^\"]*\)\".*/\1/p" | head -n 1 | grep .; }
 
 systemctl is-system-running --wait >/dev/null || true
 ! unshare --user true 2>/dev/null || fail "user namespaces are allowed"
