@@ -191,7 +191,7 @@ registry! { $
     20 "reporting" Reporting = reporting::Reporting;
     21 "signatory" Signatory = signatory::Signatory;
     22 "outpost" Outpost = office_sync::OfficeSync;
-    24 "privacy-request" PrivacyRequest = privacy::PrivacyRequest;
+    24 "privacyrequest" PrivacyRequest = privacy::PrivacyRequest;
 }
 
 impl From<Kind> for u8 {

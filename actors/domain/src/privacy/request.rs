@@ -1,5 +1,5 @@
 //! A person's request about their data (152-ФЗ, articles 9, 14, 20 and 21), stored as the entity
-//! `privacy-request/<uuid>`.
+//! `privacyrequest/<uuid>`.
 //!
 //! Invariants:
 //!

@@ -42,7 +42,7 @@ fn numbers_and_names_are_stable() {
             (20, "reporting"),
             (21, "signatory"),
             (22, "outpost"),
-            (24, "privacy-request"),
+            (24, "privacyrequest"),
         ]
     );
     for kind in Kind::ALL {

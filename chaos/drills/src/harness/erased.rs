@@ -63,9 +63,8 @@ pub async fn wait_recorded(target: &Path, case: &str) {
     .await;
 }
 
-/// Asks a node for an erased case from the moment that it starts. Fails if its first answer shows the case, or if
-/// the person's bytes stay on its disk.
-pub async fn check_absent(cluster: &Cluster, node: u64, case: &str) -> Result<(), String> {
+/// Asks a node for an erased case from the moment that it starts. Fails if its first answer shows the case.
+pub async fn check_hidden(cluster: &Cluster, node: u64, case: &str) -> Result<(), String> {
     let officer = cluster.desk_at(node, "operator", people::OFFICER);
     // A local read needs no leader, so only the node's own gate stands between it and the restored data.
     let request = proto::GetCaseRequest { read: desk::local(), case_id: case.into() };
@@ -77,9 +76,12 @@ pub async fn check_absent(cluster: &Cluster, node: u64, case: &str) -> Result<()
         }
     })
     .await;
-    if shown {
-        return Err(format!("node {node} showed the erased case {case}"));
-    }
+    if shown { Err(format!("node {node} showed the erased case {case}")) } else { Ok(()) }
+}
+
+/// Like [`check_hidden`], and also fails if the person's bytes stay on the node's disk.
+pub async fn check_absent(cluster: &Cluster, node: u64, case: &str) -> Result<(), String> {
+    check_hidden(cluster, node, case).await?;
     // The database deletes a replaced file only when its last reader has finished.
     crate::harness::in_time(&format!("node {node} holds no trace"), Duration::from_secs(10), async || {
         let found = traces(&cluster.entry(node).data);

@@ -61,7 +61,7 @@ async fn secrets_are_printed_in_json(cluster: &Cluster) {
     let own = accounts::sign_in(&server, AccountKind::Operator, "obraztsova", password).await.unwrap();
     assert_eq!(own.call(okno_client::v1::GetSessionRequest {}).await.unwrap().name, "Образцова Анна");
 
-    run(cluster, &["window", "put", QUIET_OFFICE, "77", "--stands", "desk-77"]).await;
+    run(cluster, &["directory", "window", "put", QUIET_OFFICE, "77", "--stands", "desk-77"]).await;
     let device = run(cluster, &["account", "device", "workstation", "desk-77"]).await;
     let code = device["code"].as_str().unwrap().replace('-', "");
     accounts::sign_in(&server, AccountKind::Workstation, "desk-77", &code).await.unwrap();

@@ -277,7 +277,7 @@ pub(super) async fn get(
     let (meta, world) = (backend.read_meta(), backend.query.world());
     let (id, request) = backend.request_named(&message.request)?;
     request.expect_open().map_err(Failure::Refused)?;
-    backend.record_read(&context, &format!("privacy-request/{id}"))?;
+    backend.record_read(&context, &format!("privacyrequest/{id}"))?;
     let found = backend.blocking_read(|| matches_of(&backend.query.snapshot()?, &request))?;
     let person = found
         .iter()
