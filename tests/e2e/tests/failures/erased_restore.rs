@@ -133,7 +133,7 @@ async fn no_restore_and_no_recovery_brings_an_erased_person_back() {
     cluster.start_node(survivor);
     erased::check_hidden(&cluster, survivor, &early).await.unwrap();
     // The database that the recovery set aside stays for a day, unless an operator purges the node.
-    let kept_aside = survivors_data.join(format!("before-recovery-{}", recovered["index"]));
+    let kept_aside = survivors_data.join(format!("before-recovery-{}", recovered["last_index"]));
     assert!(kept_aside.is_dir(), "{recovered}");
     oknoctl(&cluster, &["--node", &survivor.to_string(), "privacy", "purge"]).await.done();
     assert_erased_again(&cluster, &[&early, &late]).await;
