@@ -8,13 +8,12 @@
 
 mod bounds;
 pub mod text;
-mod toml_error;
 mod value;
 
 pub use bounds::{Bounds, at_least, at_most, between};
 pub use bytesize::ByteSize;
+pub use okno_toml_errors::{TomlError, from_toml};
 pub use text::{decode as decode_text, read_text};
-pub use toml_error::{TomlError, from_toml};
 pub use value::{Bytes, Value, form};
 
 /// The prefix of environment variables that override a node's settings.
