@@ -73,15 +73,24 @@ pub struct Screen<'a> {
     others: Vec<String>,
 }
 
-/// Returns a name's search key without the ending that changes with the grammatical case.
-fn stem(name: &str) -> String {
+/// Returns a name's search key without the ending that changes with the grammatical case. The stem of a name such as
+/// «Зоя» would match too many words, so its forms are returned instead.
+fn stems_of_word(name: &str) -> Vec<String> {
     let key = name_key(name);
     let stem = key.trim_end_matches(|last| "АЕИОУЫЬЯ".contains(last));
-    if stem.chars().count() >= 3 { stem.to_owned() } else { key }
+    match key.strip_suffix(['А', 'Я']) {
+        _ if stem.chars().count() >= 3 => vec![stem.to_owned()],
+        Some(start) if start.chars().count() == 2 => {
+            ["А", "Я", "У", "Ю", "Е", "И", "Ы", "ОИ"].iter().map(|end| format!("{start}{end}")).collect()
+        }
+        _ => vec![key],
+    }
 }
 
 fn stems(name: &str) -> impl Iterator<Item = String> {
-    name.split(|letter: char| !letter.is_alphabetic()).map(stem).filter(|stem| stem.chars().count() > 1)
+    name.split(|letter: char| !letter.is_alphabetic())
+        .flat_map(stems_of_word)
+        .filter(|stem| stem.chars().count() > 1)
 }
 
 fn has_word(label: &str, starts: &[&str]) -> bool {
