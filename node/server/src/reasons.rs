@@ -168,12 +168,12 @@ pub const REASONS: &[(&str, &str, &str)] = &[
         "UNAVAILABLE",
         "the node is shutting down because power is failing and accepts no new work; try another node",
     ),
-    ("PURGE_UNFINISHED", "UNAVAILABLE", "erased data is still on the node's disk; the message says why"),
     (
         "PROOF_UNSIGNED",
         "FAILED_PRECONDITION",
         "the node cannot sign, because its certificate is not valid now",
     ),
+    ("PURGE_UNFINISHED", "UNAVAILABLE", "erased data is still on the node's disk; the message says why"),
     (
         "QUORUM_WOULD_BE_LOST",
         "FAILED_PRECONDITION",

@@ -370,7 +370,7 @@ fn check_member(directory: &Path, id: u64, restored: &Restored) {
     let (cluster, members) = state.reader().view().founding().expect("reads").expect("founded");
     assert_eq!(cluster, restored.cluster);
     assert!(members.iter().map(|m| (m.node_id, m.incarnation)).eq(record.pins.iter().copied()));
-    assert_eq!(names_in(directory), ["db", "identity"]);
+    assert_eq!(names_in(directory), ["db", super::ledger::PENDING, "identity"]);
 }
 
 fn names_in(directory: &Path) -> Vec<String> {
