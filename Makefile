@@ -71,7 +71,7 @@ cargo-install = CARGO_PROFILE_DEV_DEBUG=0 CARGO_TARGET_DIR=$(1)/target cargo ins
 
 .PHONY: help env setup setup-drills build dist dist-measure run test prove bench bench-growth bench-day measure-operations \
 	measure-queues measure-office lint fmt deny contracts docs links axe record deb check-deb vectors \
-	setup-test check e2e test-extended check-bucket measure-bucket measure-standby check-released real-services unused python fuzz browsers firefox
+	setup-test check e2e test-extended check-deploy check-bucket measure-bucket measure-standby check-released real-services unused python fuzz browsers firefox
 .PHONY: packaging portable packages rpm check-packages check-rpm check-systemd check-glibc check-image check-install
 
 help: ## list the targets
@@ -114,7 +114,7 @@ test: setup-test $(NEXTEST) $(AXE) ## all tests, doctests, two minutes of new si
 	$(BIN)/okno-chaos sim --for 120s --seeds 500
 	$(BIN)/okno-chaos drill $(DRILLS_CI)
 
-test-extended: firefox check-bucket check-packages check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root or outside data: firefox, check-bucket, check-packages, check-install, check-released, vectors, real-services
+test-extended: firefox check-bucket check-packages check-deploy check-install $(if $(RELEASES),check-released) $(if $(DIR),vectors) ## tests that need root or outside data: firefox, check-bucket, check-packages, check-deploy, check-install, check-released, vectors, real-services
 	@$(if $(RELEASES),,echo "test-extended: RELEASES is not set, so check-released did not run")
 	@$(if $(DIR),,echo "test-extended: DIR is not set, so vectors did not run")
 	$(if $(SERVICES),$(MAKE) real-services DIR="$(SERVICES)",@echo "test-extended: SERVICES is not set, so real-services did not run")
@@ -316,6 +316,14 @@ check-glibc: deb ## run the packaged programs and the demo on glibc 2.28
 check-image: deb ## build the container image, and run the demo in it
 	@sh scripts/setup.sh roots
 	sh scripts/packages/check-image.sh $(NODE_DEB)
+
+check-deploy: setup-test build ## run the playbooks on containers (as root; needs a Debian mirror); OLD=<programs to upgrade from>
+	@sh scripts/setup.sh packages
+	@sh scripts/setup.sh roots
+	rm -rf $(CACHE)/deploy/old $(CACHE)/deploy/new
+	python3 -B scripts/package.py --fast --this-system $(or $(OLD),$(BIN)) $(CACHE)/deploy/old
+	python3 -B scripts/package.py --fast --this-system --release 2 $(BIN) $(CACHE)/deploy/new
+	python3 -B scripts/deploy/check.py --root $(CACHE)/deploy/root $(CACHE)/deploy/old $(CACHE)/deploy/new
 
 check-install: setup ## install the last commit with `cargo install --git`, and run the demo without the sources
 	sh scripts/packages/check-install.sh

@@ -330,7 +330,9 @@ fn command_lines(page: &str) -> BTreeSet<Vec<String>> {
 #[test]
 fn russian_operator_pages_have_every_command_of_the_english_ones() {
     for name in [
+        "overview.md",
         "install.md",
+        "topology.md",
         "running.md",
         "operations.md",
         "backups.md",

@@ -178,6 +178,11 @@ impl Renderer<'_> {
         }
         let standby = self.sites.standby.as_ref().filter(|_| placed.is_standby);
         if let Some(standby) = standby {
+            okno.add(
+                "/etc/okno/standby",
+                "The unit starts a host without data only if this file exists.\n",
+                Change::Restart,
+            );
             okno.add(STANDBY_KEY, &standby.key, Change::Restart);
         }
         for (path, content) in &plan.inputs.files {

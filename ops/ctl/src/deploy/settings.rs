@@ -56,7 +56,6 @@ pub fn node(topology: &Topology, sites: &Sites, placed: Placed<'_>) -> Result<St
             "domain": pages.domain,
             "proxies": pages.trusted_proxies(),
         },
-        "encryption": {"backups": true},
     });
     if let Some(public) = &pages.public {
         made["web"]["public_listen"] = address(any, PUBLIC_PORT).into();
