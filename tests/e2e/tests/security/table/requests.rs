@@ -93,6 +93,7 @@ impl Values {
             "record": "entry/spare/1", "request": "1/2000", "FindPersonRecords.person": "Запасной",
             "RetentionTerm": {"kind": "complaint", "term": "forever"},
             "PrivacySettings": {"operator_name": "Запасной", "operator_address": "Запасная, 1"},
+            "ListErasures.sheets": true,
             "RegisterPrivacyRequest.kind": "access", "RegisterPrivacyRequest.reference": "1",
         });
         let groups = [privacy, texts, words, scalars, messages, entries, reads, writes];
