@@ -33,6 +33,8 @@ INSTALLED += ["curl", "rpm", "dnf", "ca-certificates", "libssl3", "poppler-utils
 INSTALLED += ["netpbm", "fonts-dejavu-core"]
 MIRRORED = ["haproxy", "libengine-gost-openssl"]
 ENVIRONMENT = ["/usr/bin/env", "-i", "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "HOME=/root"]
+# By default Ansible polls its workers a thousand times a second, which takes a core from the hosts.
+ANSIBLE_CONFIG = "[defaults]\ninternal_poll_interval = 0.05\n"
 
 
 def run(*command: str | Path) -> str:
@@ -75,6 +77,7 @@ def prepare_root(root: Path, mirror: str) -> None:
     lines = [f"{address} {name} {NAMES.get(name, f'{name}.okno.mfc.example')}\n" for name, address in ADDRESSES.items()]
     (root / "etc/hosts").write_text("127.0.0.1 localhost\n" + "".join(lines))
     (root / "etc/nsswitch.conf").write_text("passwd: files\ngroup: files\nshadow: files\nhosts: files\n")
+    (root / "root/.ansible.cfg").write_text(ANSIBLE_CONFIG)
     (root / "etc/machine-id").write_text("")
     (root / "etc/dnf/vars").mkdir(parents=True, exist_ok=True)
     (root / "etc/dnf/vars/releasever").write_text("12\n")

@@ -58,7 +58,7 @@
     recorded: "{{ lookup('ansible.builtin.file', records ~ '/founders') if (records ~ '/founders') is file else '' }}"
     # Until the first node exists, the topology may still change.
     is_new: "{{ peers | length == groups['okno_nodes'] | length and peers | selectattr('has_data') | list | length == 0 }}"
-    was_founded: "{{ query('ansible.builtin.fileglob', records ~ '/node-*') | length > 0 }}"
+    was_founded: "{{ records is directory and query('ansible.builtin.fileglob', records ~ '/node-*') | length > 0 }}"
   block:
     - name: Find the cluster's first members
       ansible.builtin.set_fact:
