@@ -17,3 +17,6 @@
       ansible.builtin.import_tasks: ../tasks/commit.yml
     - name: Reload it
       ansible.builtin.import_tasks: ../tasks/service.yml
+    - name: Wait until it serves the pages
+      ansible.builtin.include_tasks: ../tasks/wait-url.yml
+      vars: {url: "https://127.0.0.1/sign-in"}

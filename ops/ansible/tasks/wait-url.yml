@@ -1,7 +1,7 @@
 # Waits until `url`, a health check of `unit` on the host itself, passes.
 ---
 - name: Wait for the health check
-  ansible.builtin.uri: {url: "{{ url }}", use_proxy: false, return_content: true, timeout: 5}
+  ansible.builtin.uri: {url: "{{ url }}", use_proxy: false, validate_certs: false, return_content: true, timeout: 5}
   register: health
   until: health.status == 200
   retries: "{{ (patience | default(180) | int / 3) | round(0, 'ceil') | int }}"

@@ -79,6 +79,8 @@ pub fn haproxy(topology: &Topology) -> String {
 listen {name}
     bind :{bind} ssl crt {BALANCER_PAIR} ssl-min-ver TLSv1.2
     option httpchk GET /alive
+    # Earlier releases answer 404, and must get requests during an upgrade.
+    http-check expect status 204,404
 "
         );
         for placed in topology.all_nodes() {
