@@ -362,7 +362,7 @@ mod tests {
     #[test]
     fn every_alarm_has_advice() {
         let generic = okno_client::advice::of("").title_en;
-        for row in KINDS {
+        for row in okno_infra::alarms::KINDS {
             assert_ne!(okno_client::advice::of(row.runbook).title_en, generic, "{}", row.kind);
         }
     }

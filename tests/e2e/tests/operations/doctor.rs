@@ -82,14 +82,9 @@ async fn doctor_names_each_fault_until_it_is_repaired() {
     let unlisted = finds(&cluster, &["--endpoints", &first], "members", &["ENDPOINT_MISSING"], 2).await;
     assert!(unlisted.contains(&format!("it answers at {}", cluster.entry(3).clients)), "{unlisted}");
     cluster.kill(3);
-    let lost = finds(
-        &cluster,
-        &["--endpoints", &first],
-        "members",
-        &["NODE_SILENT", "ENDPOINT_MISSING", "MEMBER_DOWN"],
-        1,
-    );
-    assert!(lost.await.contains("systemctl start okno"));
+    let kinds = ["NODE_SILENT", "ENDPOINT_MISSING", "MEMBER_DOWN"];
+    let lost = finds(&cluster, &["--endpoints", &first], "members", &kinds, 1).await;
+    assert!(lost.contains("systemctl start okno"), "{lost}");
 
     let unknown = oknoctl(&cluster, &["case", "show", "10000000027"]).await;
     assert!(text(&unknown.stderr).contains("CASE_UNKNOWN"), "{unknown:?}");
