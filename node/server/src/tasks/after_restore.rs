@@ -4,7 +4,6 @@
 //! Every node does both, and may start days after the others. Neither step is therefore ever done twice.
 
 use okno_api::node_backend::NodeBackend;
-use okno_cluster::api::Proposer;
 use okno_domain::{
     access::RESTORE_ADMIN,
     channel,
