@@ -113,7 +113,7 @@ impl Rules {
         if source.len() > FILE_BYTES_MAX {
             return Err(invalid("file", format!("at most {FILE_BYTES_MAX} bytes")));
         }
-        let file: FileV1 = okno_settings::from_toml(source)
+        let file: FileV1 = okno_toml_errors::from_toml(source)
             .map_err(|error| invalid(&format!("line {}", error.line), error.english))?;
         let faults = errors(&file);
         if !faults.is_empty() {
