@@ -17,7 +17,6 @@
 
 pub mod access;
 pub mod account;
-pub mod canary;
 pub mod case;
 pub mod catalogue;
 pub mod channel;
@@ -27,7 +26,6 @@ pub mod directory;
 pub mod draft;
 pub mod entity;
 pub mod entry;
-pub mod erasure;
 pub mod exchange;
 pub mod feed;
 pub mod file;
@@ -43,7 +41,6 @@ pub mod notice;
 pub mod number;
 pub mod office_sync;
 pub mod people;
-pub mod privacy;
 pub mod queue;
 pub mod rating;
 pub mod refusal;

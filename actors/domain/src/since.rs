@@ -57,11 +57,12 @@ impl<const LEVEL: u32> Since<LEVEL> {
         T: Serialize + Default + PartialEq,
         S: Serializer,
     {
-        if NOW.get().level >= LEVEL {
+        let state = NOW.get();
+        if state.level >= LEVEL {
             return value.serialize(serializer);
         }
         if *value != T::default() {
-            require(LEVEL);
+            NOW.set(CodecState { needed: state.needed.max(LEVEL), ..state });
         }
         // A unit takes no bytes in bincode, the only encoding that is written at a specific level.
         serializer.serialize_unit()
@@ -73,14 +74,6 @@ impl<const LEVEL: u32> Since<LEVEL> {
         D: Deserializer<'de>,
     {
         if NOW.get().level >= LEVEL { T::deserialize(deserializer) } else { Ok(T::default()) }
-    }
-}
-
-/// Reports that the value being encoded cannot be read below `level`.
-pub(crate) fn require(level: u32) {
-    let state = NOW.get();
-    if state.level < level {
-        NOW.set(CodecState { needed: state.needed.max(level), ..state });
     }
 }
 

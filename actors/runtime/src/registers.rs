@@ -35,7 +35,7 @@ pub struct ComplaintFilter<'a> {
 }
 
 impl Snapshot {
-    pub(crate) fn found<E: Registered>(
+    fn found<E: Registered>(
         &self,
         (table, from, to): (Table, &[u8], &[u8]),
         after: Option<&ListCursor>,

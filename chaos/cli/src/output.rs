@@ -16,7 +16,6 @@ pub enum Ending {
     Held,
     Broken,
     Usage,
-    Interrupted,
 }
 
 impl From<Ending> for ExitCode {
@@ -25,7 +24,6 @@ impl From<Ending> for ExitCode {
             Ending::Held => 0,
             Ending::Broken => 1,
             Ending::Usage => 2,
-            Ending::Interrupted => 130,
         })
     }
 }
@@ -72,9 +70,9 @@ pub fn print(text: &str) -> anyhow::Result<()> {
     }
 }
 
-/// Writes a message for the user to standard error. A closed terminal is ignored.
+/// Writes a message for the user to standard error.
 pub fn warn(text: &str) {
-    okno_drills::cleanup::say(text);
+    eprintln!("{text}");
 }
 
 pub fn cores() -> usize {

@@ -347,13 +347,7 @@ impl World {
                         self.files.referenced.remove(&id);
                         self.w.watch.stats.files_removed += 1;
                     }
-                    Ok(
-                        Event::Moved { .. }
-                        | Event::Held { .. }
-                        | Event::Released { .. }
-                        | Event::Erased
-                        | Event::Awaited,
-                    ) => {}
+                    Ok(Event::Held { .. } | Event::Released { .. }) => {}
                     Err(error) => {
                         self.w.watch.violation(Invariant::SameState, format!("entry {index}: {error}"))
                     }

@@ -2,7 +2,6 @@
 //! ones.
 //!
 //! - `files`: reads the file formats that users supply.
-//! - `identity`: the holder that a certificate names.
 //! - `info`: a certificate's name, serial number and validity.
 //! - `trust`: verification against authorities and their revocation lists.
 //! - `lists`: a single revocation list.
@@ -14,7 +13,6 @@
 mod authority;
 mod diagnose;
 pub mod files;
-pub mod identity;
 mod info;
 mod lists;
 mod trust;

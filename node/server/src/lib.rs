@@ -17,7 +17,6 @@ mod quarantine;
 #[cfg(test)]
 mod reasons;
 mod settings;
-mod standby;
 mod stores;
 mod tasks;
 mod verify;

@@ -157,7 +157,7 @@ fn watch(settings: &Settings, current: &Current, mut seen: Stamps) {
     let mut warned: Option<Instant> = None;
     loop {
         if warned.is_none_or(|at| at.elapsed() > REPEAT_WARNINGS) {
-            backend(current).problems().iter().for_each(|problem| tracing::warn!("{}", problem.text));
+            backend(current).warnings().iter().for_each(|warning| tracing::warn!("{warning}"));
             warned = Some(Instant::now());
         }
         std::thread::sleep(POLL_EVERY);
@@ -173,8 +173,7 @@ fn watch(settings: &Settings, current: &Current, mut seen: Stamps) {
                 warned = None;
             }
             Err(error) => {
-                tracing::error!("changed files are not taken, what was read before stays: {error:#}");
-                backend(current).note_rejected_files(format!("{error:#}"));
+                tracing::error!("changed files are not taken, what was read before stays: {error:#}")
             }
         }
     }

@@ -82,10 +82,7 @@ pub fn make(folder: &Path) -> Result<bool> {
                 if name == "expired" { EXPIRED } else { GOOD },
             )?,
         )?;
-        let unwatched =
-            if ["expired", "revoked", "foreign"].contains(&name) { ", unwatched = true" } else { "" };
-        settings +=
-            &format!("{name} = {{ key = \"{name}.key\", certificate = \"{name}.pem\"{unwatched} }}\n");
+        settings += &format!("{name} = {{ key = \"{name}.key\", certificate = \"{name}.pem\" }}\n");
     }
     let now = Timestamp::now().as_second();
     list(folder, vec![(serial_of(folder, "revoked")?, now - DAY)], now + GOOD.1 * DAY)?;
@@ -112,7 +109,6 @@ pub(crate) fn key(folder: &Path, name: &str) -> Result<Key> {
     load_key(&KeyFiles {
         key: folder.join(format!("{name}.key")),
         certificate: folder.join(format!("{name}.pem")),
-        unwatched: false,
     })
 }
 

@@ -15,13 +15,7 @@ const SILENT_MS = 5000;
 /** The most files in one selection. */
 const CHOSEN_MAX = 100;
 const words = (russian, english) => (document.documentElement.lang === 'en' ? english : russian);
-
-/** Roles and labels are set as attributes, because Firefox has no such properties before version 119. */
-function element(tag, text = '', attributes = {}) {
-  const made = Object.assign(document.createElement(tag), { textContent: text });
-  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, value);
-  return made;
-}
+const element = (tag, text = '') => Object.assign(document.createElement(tag), { textContent: text });
 
 /** Unfinished selections: `{ of, done }`. */
 const choices = new Set();
@@ -33,12 +27,12 @@ let queue = Promise.resolve();
 function uploadLine(name) {
   let tray = $('#uploads');
   if (!tray) {
-    tray = element('section', '', { id: 'uploads', 'aria-label': words('Загрузки', 'Uploads') });
+    tray = Object.assign(element('section'), { id: 'uploads', ariaLabel: words('Загрузки', 'Uploads') });
     document.body.append(tray);
   }
   const [row, close] = [element('div'), element('button', words('Отменить', 'Cancel'))];
-  const bar = element('progress', '', { value: 0, 'aria-label': name });
-  const why = element('p', '', { role: 'status' });
+  const bar = Object.assign(element('progress'), { value: 0, ariaLabel: name });
+  const why = Object.assign(element('p'), { role: 'status' });
   const line = {
     bar,
     /** Bytes of the files that are done. */
@@ -50,7 +44,7 @@ function uploadLine(name) {
     refuse(text) {
       row.className = 'refused';
       close.textContent = words('Закрыть', 'Close');
-      bar.replaceWith(element('p', text, { role: 'alert' }));
+      bar.replaceWith(Object.assign(element('p', text), { role: 'alert' }));
       tray.prepend(row);
     },
   };
@@ -79,7 +73,7 @@ async function post(path, body, line) {
       return answer;
     } else {
       const said = $('#trouble', new DOMParser().parseFromString((await answer?.text().catch(() => {})) ?? '', 'text/html'));
-      if (!answer || unavailable(answer) || answer.status === 202) {
+      if (!answer || answer.status === 503 || answer.status === 202) {
         if (Date.now() - began > SILENT_MS) line.waits(whyItWaits(answer, said?.dataset.reason));
         await pause(Math.min(250 * 2 ** tries, 4000));
         continue;
@@ -212,7 +206,7 @@ document.addEventListener('submit', async (event) => {
   event.preventDefault();
   if (form.dataset.waits) return;
   form.dataset.waits = '1';
-  const say = (text) => element('p', text, { id: 'trouble', role: 'status', tabindex: -1 });
+  const say = (text) => Object.assign(element('p', text), { id: 'trouble', role: 'status', tabIndex: -1 });
   const note = say(words('Файлы ещё загружаются. Останьтесь на странице: всё продолжится само.', 'Files are still being uploaded. Stay on this page: it goes on by itself.'));
   note.className = 'waits';
   if (awaited.some((choice) => !choice.outcome)) trouble(form, note);
@@ -227,9 +221,4 @@ document.addEventListener('submit', async (event) => {
   else trouble(form, say(words('Не все файлы загружены. Выберите их ещё раз или нажмите кнопку снова, чтобы продолжить без них.', 'Not all files were uploaded. Choose them again, or press the button once more to go on without them.')));
 }, true);
 
-addEventListener('beforeunload', (event) => {
-  if (!choices.size) return;
-  event.preventDefault();
-  // Chromium asks the user without this value only since version 119.
-  event.returnValue = true;
-});
+addEventListener('beforeunload', (event) => { if (choices.size) event.preventDefault(); });

@@ -2,5 +2,4 @@
 
 pub mod bench;
 pub mod cli;
-pub mod deploy;
 pub mod sample;

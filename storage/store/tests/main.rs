@@ -2,7 +2,6 @@
 
 mod apply;
 mod common;
-mod erasure;
 mod files;
 mod golden;
 mod identity;

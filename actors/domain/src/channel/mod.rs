@@ -7,8 +7,7 @@
 //! - `turn`: the builder of a decision. `work`: connectors' calls. `requests`: messages from other entities.
 //! - `inbound`: inbound messages. `control`: operator commands and the timer. `policy`: rate limit, back-off
 //!   and circuit breaker.
-//! - [`notes`], `deferred`: external systems that answer asynchronously. `erase`: erased cases.
-//! - `restored`: asking again after a restore.
+//! - [`notes`], `deferred`: external systems that answer asynchronously.
 //!
 //! Invariants:
 //!
@@ -24,14 +23,12 @@
 
 mod control;
 mod deferred;
-mod erase;
 pub mod files;
 mod inbound;
 mod index;
 pub mod notes;
 mod policy;
 mod requests;
-mod restored;
 pub mod settings;
 mod turn;
 pub mod types;
@@ -57,7 +54,7 @@ use crate::{
     rows,
 };
 use index::{Index, Messages};
-use notes::{EndedMessages, Note, Review};
+use notes::{EndedMessages, Note};
 use std::{collections::BTreeMap, sync::Arc};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -218,7 +215,6 @@ impl Entity for Channel {
             Command::AssignLetter { letter, case } => self.assign_inbound(*letter, case, context),
             Command::DropLetter { letter, reason } => self.drop_inbound(*letter, reason, context),
             Command::Note { notes } => self.note(notes, context),
-            Command::AskAgain => self.ask_again(context),
         }
     }
 
@@ -249,8 +245,7 @@ impl Entity for Channel {
                     | Move::SubAnswered
                     | Move::Withdrawn
                     | Move::Leaving
-                    | Move::Awaiting
-                    | Move::Doubted => {}
+                    | Move::Awaiting => {}
                 }
             }
             Event::Configured { settings, version } => {
@@ -286,7 +281,6 @@ impl Entity for Channel {
             Event::Accounted(account) => self.root.account = *account,
             Event::Remembered { past, forgotten } => self.pasts.put(past, forgotten),
             Event::Polled(poller) => self.root.poller.clone_from(poller),
-            Event::Reviewed(review) => self.root.review = *review,
         }
         self.root.changed_ms = meta.time_ms;
         self.root.counts = self.count();
@@ -306,8 +300,7 @@ impl Entity for Channel {
             Event::BodiesForgotten { .. }
             | Event::Steered { .. }
             | Event::Accounted(_)
-            | Event::Polled(_)
-            | Event::Reviewed(_) => Vec::new(),
+            | Event::Polled(_) => Vec::new(),
         }
     }
 
@@ -316,7 +309,6 @@ impl Entity for Channel {
             Event::Remembered { .. }
             | Event::Polled(_)
             | Event::Moved { why: Move::Leaving | Move::Awaiting, .. } => level::STATE,
-            Event::Reviewed(_) | Event::Moved { why: Move::Doubted, .. } => level::RECOVERY,
             _ => level::BASE,
         }
     }
@@ -420,8 +412,7 @@ impl Entity for Channel {
                 | Event::Steered { .. }
                 | Event::Accounted(_)
                 | Event::Remembered { .. }
-                | Event::Polled(_)
-                | Event::Reviewed(_) => {}
+                | Event::Polled(_) => {}
             }
         }
         for event in events {
@@ -450,7 +441,7 @@ impl Entity for Channel {
             Command::Exchange { .. } | Command::Receive { .. } | Command::Note { .. } => {
                 self.own_connector(context)
             }
-            Command::Lapse { .. } | Command::AskAgain => Ok(()),
+            Command::Lapse { .. } => Ok(()),
         }
     }
 }

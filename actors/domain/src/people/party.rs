@@ -1,7 +1,8 @@
 //! What an applicant has as a party to a case: a role, a sex, an address in parts, and the basis on which a
 //! representative acts.
 
-use super::{Applicant, BirthDate};
+use super::Applicant;
+use jiff::civil::Date;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -126,7 +127,7 @@ impl Applicant {
     }
 
     /// Returns the date of birth of a person who is not represented.
-    pub const fn birth_date(&self) -> Option<BirthDate> {
+    pub const fn birth_date(&self) -> Option<Date> {
         match self {
             Self::Person(one) => one.birth_date,
             Self::ForeignPerson(one) => one.birth_date,

@@ -88,10 +88,7 @@ impl<E: Entity> Stored<E> {
             // A redrive does not use the first event variant, so its message is stored twice.
             let moved = encoded.iter().any(|event| event.starts_with(&[0; 4]));
             let shared = shared || (name.starts_with("message:") && moved);
-            let erases = |event: &E::Event| {
-                matches!((event as &dyn Any).downcast_ref(), Some(queue::Event::NotesErased(_)))
-            };
-            if let Some(bytes) = self.parts.get(name).filter(|_| shared && !events.iter().any(erases)) {
+            if let Some(bytes) = self.parts.get(name).filter(|_| shared) {
                 let stands =
                     encoded.iter().any(|event| event.windows(bytes.len()).any(|window| window == bytes));
                 assert!(stands, "the bytes of {name} stand in no event");
@@ -232,7 +229,6 @@ impl World {
                 number: number.into(),
                 ticket_groups: Vec::new(),
                 workstation,
-                scanner: None,
             };
             world.directory(&directory::Command::PutWindow(window)).expect("a good window");
         }

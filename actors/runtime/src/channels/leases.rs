@@ -131,8 +131,7 @@ impl Leases {
                 | Event::Steered { .. }
                 | Event::Accounted(_)
                 | Event::Remembered { .. }
-                | Event::Polled(_)
-                | Event::Reviewed(_) => {}
+                | Event::Polled(_) => {}
             }
         }
     }

@@ -102,7 +102,6 @@ fn entries() -> Vec<directory::Command> {
                 number: window.into(),
                 ticket_groups: prefixes_of(window).into_iter().map(String::from).collect(),
                 workstation: format!("ws-{office}-{window}"),
-                scanner: None,
             }));
         }
     }

@@ -1,7 +1,6 @@
 //! The shared handle of an office server's [`Office`]. The office blocks on disk I/O, so one thread owns it
 //! and runs submitted work in order.
 
-use okno_infra::uptime;
 use okno_runtime::{
     call::{Call, CallResult, Cause},
     office::{Notes, Now, Office, Route},
@@ -31,8 +30,8 @@ type Work = Box<dyn FnOnce(&mut Office) + Send>;
 /// The office's status as of the last [`OfficeHandle::with`], which can be read without waiting for the thread.
 struct CachedStatus {
     route: watch::Sender<Route>,
-    /// The office's time minus the host's uptime, in milliseconds.
-    booted_ms: AtomicI64,
+    /// How far the office's time is ahead of the host's clock, in milliseconds.
+    ahead_ms: AtomicI64,
     /// True if the replica is complete.
     ready: AtomicBool,
     /// The number of offline periods that have ended.
@@ -47,7 +46,7 @@ const fn is_offline(route: Route) -> bool {
 
 impl CachedStatus {
     fn update(&self, office: &Office, now: Now) {
-        self.booted_ms.store(office.time(now) - now.uptime_ms, Ordering::Relaxed);
+        self.ahead_ms.store(office.time(now) - now.wall_ms, Ordering::Relaxed);
         self.ready.store(office.is_ready(), Ordering::Release);
         let (before, route) = (is_offline(*self.route.borrow()), office.route(now));
         if before && !is_offline(route) {
@@ -89,7 +88,7 @@ impl OfficeHandle {
         let (work, mut waiting) = mpsc::channel::<Work>(WAITING_MAX);
         let status = CachedStatus {
             route: watch::Sender::new(Route::Cluster),
-            booted_ms: AtomicI64::default(),
+            ahead_ms: AtomicI64::default(),
             ready: AtomicBool::default(),
             offline_periods: AtomicU64::default(),
             offline_from: AtomicU64::default(),
@@ -118,16 +117,11 @@ impl OfficeHandle {
         Arc::new(handle)
     }
 
-    /// Reads the host's clocks.
+    /// Reads the host's wall clock and monotonic clock.
     pub fn now() -> Now {
         static BEGAN: LazyLock<Instant> = LazyLock::new(Instant::now);
         let steady_ms = u64::try_from(BEGAN.elapsed().as_millis()).unwrap_or(u64::MAX);
-        Now {
-            wall_ms: crate::sessions::now_ms(),
-            monotonic_ms: steady_ms,
-            uptime_ms: uptime::millis(),
-            boot: uptime::boot_id(),
-        }
+        Now { wall_ms: crate::sessions::now_ms(), monotonic_ms: steady_ms }
     }
 
     /// Runs work on the office, and then notifies [`OfficeHandle::changes`]. Queued work runs even if the caller
@@ -193,7 +187,7 @@ impl OfficeHandle {
 
     /// Returns the office server's estimate of the cluster's time, in milliseconds since the Unix epoch.
     pub fn time_ms(&self) -> i64 {
-        uptime::millis() + self.status.booted_ms.load(Ordering::Relaxed)
+        crate::sessions::now_ms() + self.status.ahead_ms.load(Ordering::Relaxed)
     }
 
     /// Returns whether the office is offline: it decides commands itself, or holds calls during a

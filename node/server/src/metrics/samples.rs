@@ -59,7 +59,6 @@ fn phase_name(phase: &NodePhase) -> &'static str {
         NodePhase::Pinning { .. } => "pinning",
         NodePhase::Serving => "serving",
         NodePhase::Quarantined { .. } => "quarantined",
-        NodePhase::Closed { .. } => "closed",
         NodePhase::Stopping => "stopping",
     }
 }

@@ -1,9 +1,7 @@
 //! Failures and recovery: lost nodes, panics, corrupt data, backups and power loss.
 
 mod backup;
-mod erased_restore;
 mod failover;
 mod panics;
 mod power;
 mod quarantine;
-mod recovery_kit;

@@ -1,5 +1,4 @@
 //! Compatibility between releases: recorded data directories and rolling upgrades.
 
-mod erasure;
 mod released;
 mod upgrade;

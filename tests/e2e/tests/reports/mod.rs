@@ -5,5 +5,4 @@ mod day;
 mod early_warnings;
 mod publication;
 mod ratings;
-mod spreadsheets;
 mod telephone;

@@ -122,8 +122,6 @@ pub enum DropReason {
     Outdated,
     ChoiceChanged,
     RulesChanged,
-    /// The case is blocked, or the applicant has withdrawn their consent.
-    Restricted,
 }
 
 impl DropReason {
@@ -132,7 +130,6 @@ impl DropReason {
             Self::Outdated => "outdated",
             Self::ChoiceChanged => "choice-changed",
             Self::RulesChanged => "rules-changed",
-            Self::Restricted => "restricted",
         }
     }
 }
@@ -335,6 +332,6 @@ fn answered(mut notice: Notice, answer: &ChannelAnswer, now_ms: i64) -> Notice {
     notice
 }
 
-pub(super) fn wake(due_ms: i64) -> TimerChange {
+fn wake(due_ms: i64) -> TimerChange {
     TimerChange::Set { name: TIMER.to_owned(), due_ms }
 }

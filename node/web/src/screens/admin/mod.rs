@@ -1,5 +1,6 @@
 //! The administrator's pages: people, offices, queue settings, the catalogue, devices and the cluster.
 
+mod advice;
 mod catalogue;
 mod cluster;
 mod devices;
@@ -12,7 +13,6 @@ mod offices;
 mod people;
 mod queue;
 mod queue_form;
-mod scanner;
 mod secret;
 mod signatory;
 mod templates;
@@ -46,7 +46,6 @@ pub fn routes() -> Router<Arc<App>> {
         .merge(people::routes())
         .merge(offices::routes())
         .merge(windows::routes())
-        .merge(scanner::routes())
         .merge(queue::routes())
         .merge(catalogue::routes())
         .merge(import::routes())

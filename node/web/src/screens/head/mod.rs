@@ -120,5 +120,5 @@ fn layout(
         (warnings)
         (content)
     };
-    page::figures(signed, title, content)
+    page::full(signed, title, content)
 }

@@ -1,4 +1,0 @@
-//! Tests the client against the stand-in scanner, and the stand-in scanner against another client.
-
-mod client;
-mod sane;

@@ -1,6 +1,0 @@
-//! Tests of the tree, of exported histories and of deposits.
-
-mod deposit;
-mod history;
-mod region;
-mod tree;
